@@ -81,6 +81,7 @@ function(starling_find_libraries)
   _starling_import(mimalloc "mimalloc 2.0.9" HEADER mimalloc.h VERSION MI_MALLOC_VERSION 209 SHARED mimalloc)  # replaces malloc
   # Shared, like GnuTLS, so that the distribution's security updates reach the programs.
   _starling_import(openssl "OpenSSL 3.0" HEADER openssl/provider.h SHARED ssl crypto)
+  _starling_import(pegtl "PEGTL 3.2" HEADER tao/pegtl.hpp)
   _starling_import(rapidcheck "RapidCheck 2020" HEADER rapidcheck.h ARCHIVES rapidcheck)
   _starling_import(rocksdb "RocksDB 7.8" HEADER rocksdb/version.h VERSION ROCKSDB_MAJOR 7 ARCHIVES rocksdb lz4 zstd
                    IF_FOUND snappy z bz2 gflags uring DEPS Threads::Threads ${CMAKE_DL_LIBS})

@@ -13,6 +13,10 @@ starling_library(starling_crdt
     entry_writer.cc
     hybrid_clock.cc
     hyperloglog.cc
+    json/cells.cc
+    json/editor.cc
+    json/reader.cc
+    json/value.cc
     list.cc
     nearest.cc
     object_record.cc

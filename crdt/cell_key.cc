@@ -22,6 +22,8 @@ bool is_known_kind(std::uint8_t kind) {
     case CellKind::hyperloglog_chunk:
     case CellKind::bitmap_root:
     case CellKind::bitmap_chunk:
+    case CellKind::json_root:
+    case CellKind::json_node:
     case CellKind::mv_register:
     case CellKind::flag:
     case CellKind::dw_flag:
@@ -50,6 +52,9 @@ ObjectType object_type(CellKind kind) {
     case CellKind::bitmap_root:
     case CellKind::bitmap_chunk:
       return ObjectType::bitmap;
+    case CellKind::json_root:
+    case CellKind::json_node:
+      return ObjectType::json;
     case CellKind::mv_register:
       return ObjectType::mv_register;
     case CellKind::flag:

@@ -26,6 +26,8 @@ enum class CellKind : std::uint8_t {
   hyperloglog_chunk = 0x19,  // class D, subkey = number of the chunk, one byte
   bitmap_root = 0x1A,        // class D, all siblings are read: bitmap.h
   bitmap_chunk = 0x1B,       // class D, subkey = number of the chunk, value of its bits
+  json_root = 0x1C,          // class D, the outermost value of a document: json/cells.h
+  json_node = 0x1D,          // class D, all its other cells; they do not make the key exist
   mv_register = 0x20,        // class D, all live siblings are read
   flag = 0x28,               // class D, on iff live
   dw_flag = 0x29,            // class D, the enables of a disable-wins flag
@@ -85,6 +87,9 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
 // True for the parts of a HyperLogLog or a bitmap, beside their root.
 [[nodiscard]] constexpr bool is_chunk(CellKind kind) {
   return kind == CellKind::hyperloglog_chunk || kind == CellKind::bitmap_chunk;
+}
+[[nodiscard]] constexpr bool is_json(CellKind kind) {
+  return kind == CellKind::json_root || kind == CellKind::json_node;
 }
 // True for lists and streams, whose cells are sorted by their subkey alone.
 [[nodiscard]] constexpr bool is_sequence(CellKind kind) { return kind >= CellKind::list_element; }

@@ -95,6 +95,7 @@ starling_library(starling_replica
     replica/objects/empty_ranges.cc
     replica/objects/flush.cc
     replica/objects/hyperloglog.cc
+    replica/objects/json.cc
     replica/objects/key_guard.cc
     replica/objects/key_uses.cc
     replica/objects/keyspace.cc
@@ -144,12 +145,14 @@ starling_library(starling_replica
     replica/state_machine/group_conflicts.cc
     replica/state_machine/group_events.cc
     replica/state_machine/group_evictions.cc
+    replica/state_machine/group_json.cc
     replica/state_machine/group_recovery.cc
     replica/state_machine/group_shards.cc
     replica/state_machine/group_turns.cc
     replica/state_machine/hold_buffer.cc
     replica/state_machine/key_locks.cc
     replica/state_machine/log_index.cc
+    replica/state_machine/orphan_sweep.cc
     replica/state_machine/record.cc
     replica/state_machine/removal_collector.cc
     replica/state_machine/retry_answers.cc
@@ -164,6 +167,7 @@ starling_library(starling_replica
     replica/snapshots/digest_rounds.cc
     replica/admin/explain.cc
     replica/admin/explain_cells.cc
+    replica/admin/explain_json.cc
     replica/snapshots/file_backups.cc
     replica/snapshots/filter_walk.cc
     replica/snapshots/last_backup.cc
@@ -202,7 +206,7 @@ starling_library(starling_replica
     replica/shards/slot_map.cc
     replica/shards/split.cc
     replica/shards/sweep.cc
-  DEPS starling_crdt starling_storage starling_strong starling_wire starling_text lib::boost_unordered lib::zstd)
+  DEPS starling_crdt starling_json starling_storage starling_strong starling_wire starling_text lib::boost_unordered lib::zstd)
 # In a unity build g++ uses up its budget for inlining, and then calls even the constructor of a string_view.
 target_compile_options(starling_replica PRIVATE $<$<CXX_COMPILER_ID:GNU>:--param=inline-unit-growth=120>)
 
@@ -272,6 +276,8 @@ starling_library(starling_resp
     resp/commands/help.cc
     resp/commands/hyperloglogs.cc
     resp/commands/info.cc
+    resp/commands/json_reads.cc
+    resp/commands/json_writes.cc
     resp/commands/key_copies.cc
     resp/commands/key_inspection.cc
     resp/commands/keys.cc
@@ -341,6 +347,7 @@ starling_library(starling_resp
     resp/values/expire_time.cc
     resp/values/geo_grid.cc
     resp/values/internal_texts.cc
+    resp/values/json_arguments.cc
     resp/values/pop_options.cc
     resp/values/random_elements.cc
     resp/values/redis_dump.cc

@@ -164,6 +164,7 @@ starling_test(test_resp LABEL unit
   SOURCES
     server/resp/bad_inputs_test.cc
     server/resp/bitmaps_test.cc
+    server/resp/json_test.cc
     server/resp/blocking_test.cc
     server/resp/waiting_test.cc
     server/resp/backfill_waits_test.cc
@@ -318,7 +319,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios cache_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
-  current_command_scenarios daily_use_scenarios remove_wins_scenarios
+  current_command_scenarios daily_use_scenarios remove_wins_scenarios json_scenarios
   bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios setup_procedure_scenarios

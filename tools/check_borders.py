@@ -27,10 +27,10 @@ RESP_ROOMS = {
     "table": ["command_rows/", "commands/families.h", "call.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
+OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
                 "server/scripts/", "server/strong/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
-                    "wire/fields.h", "wire/restore.h", "wire/shard/", "wire/text/", "server/strong/"]
+                    "wire/fields.h", "wire/json/", "wire/restore.h", "wire/shard/", "wire/text/", "server/strong/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -86,6 +86,7 @@ BORDERS = [
     ("wire/file/", ["wire/file/"]),
     ("wire/resp/", ["wire/resp/"]),
     ("wire/text/", ["wire/text/"]),
+    ("wire/json/", ["crdt/", "wire/json/"]),
     ("wire/rdb/", ["wire/rdb/"]),
     ("wire/", ["crdt/", "wire/"]),
     ("server/replica/replication/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
@@ -133,6 +134,7 @@ HOMES = [
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
     ("libraft", r"raft\.h$", ["server/strong/raft_engine.cc"]),
+    ("PEGTL and Boost.Regex", r"tao/|boost/regex", ["wire/json/"]),
     ("libcurl", r"curl/", ["server/traces/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),

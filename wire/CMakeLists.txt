@@ -53,5 +53,6 @@ add_dependencies(starling_wire starling_generated)
 
 add_subdirectory(tls)
 if(NOT STARLING_CLIENT_ONLY)
+  add_subdirectory(json)
   add_subdirectory(rdb)
 endif()

@@ -283,6 +283,11 @@ void Replica::Impl::expire(Now now) {
   const std::int64_t now_ms = expiry_ms(now);
   const std::int64_t lag_ms =
       mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
+  if (OrphanSweep& orphans = group_->orphans(); orphans.has_work()) [[unlikely]] {
+    constexpr std::uint64_t pause_us = 10'000;
+    orphans.step(*group_, now, now_ms);
+    pending_.wake_at(now.monotonic_us + pause_us);
+  }
   const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads()};
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, time);
   expiry_wait_.set_blocked(group_->locks(),
@@ -414,7 +419,10 @@ std::int64_t Replica::expiry_ms(Now now) const { return impl_->expiry_ms(now); }
 const SharedOffsets& Replica::deadline_offsets() const {
   return impl_->group().deadline_clocks().shared_offsets();
 }
-StoreResult<std::string> Replica::why(const ObjectKey& key) { return impl_->explainer().why(key); }
+StoreResult<std::string> Replica::why(const ObjectKey& key,
+                                      std::optional<std::string_view> json_path) {
+  return impl_->explainer().why(key, json_path);
+}
 StoreResult<std::string> Replica::explain(const ObjectKey& key) {
   return impl_->explainer().explain(key);
 }

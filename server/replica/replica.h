@@ -246,7 +246,8 @@ class Replica {
   // How the clocks of other processes differ from that of this process; null if they agree.
   [[nodiscard]] const SharedOffsets& deadline_offsets() const;
   // As JSON; see Explainer.
-  [[nodiscard]] StoreResult<std::string> why(const ObjectKey& key);
+  [[nodiscard]] StoreResult<std::string> why(const ObjectKey& key,
+                                             std::optional<std::string_view> json_path = {});
   [[nodiscard]] StoreResult<std::string> explain(const ObjectKey& key);
   // As JSON; see journal_json.
   [[nodiscard]] std::string conflicts(const ConflictQuery& query);

@@ -27,9 +27,12 @@ bool works_while_not_ready(CommandCode code, bool is_refused_for_good) {
 
 wire::Result explain_key(Explainer explainer, const wire::Command& command) {
   const ObjectKey key{command.db, command.key};
-  auto text = command.code == CommandCode::why ? explainer.why(key) : explainer.explain(key);
+  const auto path = command.args.empty() ? std::optional<std::string_view>() : command.args.front();
+  auto text = command.code == CommandCode::why ? explainer.why(key, path) : explainer.explain(key);
   if (!text) {
-    return wire::Error{wire::ErrorCode::storage, text.error().message};
+    const bool is_refused = text.error().code == StoreError::Code::refused;
+    return wire::Error{is_refused ? wire::ErrorCode::bad_request : wire::ErrorCode::storage,
+                       text.error().message};
   }
   return std::move(*text);
 }

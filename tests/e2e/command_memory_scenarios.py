@@ -49,6 +49,11 @@ XLEN x; XRANGE x - +; XREVRANGE x + -; XREAD COUNT 70 STREAMS x^ 0^; XINFO STREA
 XREADGROUP GROUP g c STREAMS x >; XREADGROUP GROUP g c BLOCK 1 STREAMS x >; XCLAIM x g c 0 1-* FORCE; XCLAIM x g c 0 1-* FORCE JUSTID
 XREADGROUP GROUP g c STREAMS x 0; XAUTOCLAIM x g d 0 0 COUNT N; XPENDING x g - + N; XACK x g 1-*; XSETID x 2-0; XADD x 3-0 f v
 XGROUP CREATE x late 0; XCLAIM x g c 0 1-* FORCE JUSTID; XACKDEL x g ACKED IDS N 1-*; XDELEX x ACKED IDS N 1-*
+JSON.GET j; JSON.GET j $..*; JSON.MGET j^ $; JSON.RESP j; JSON.TYPE j $..*; JSON.STRLEN j $..*; JSON.OBJKEYS j; JSON.OBJLEN j
+DUMP j; COPY j u2
+JSON.ARRLEN j .a; JSON.ARRINDEX j .a 1; JSON.DEBUG MEMORY j; JSON.TOGGLE j $..*; JSON.NUMINCRBY j $..* 1; JSON.NUMMULTBY j $..* 1
+JSON.NUMPOWBY j $..* 1; JSON.STRAPPEND j $..* "x"; JSON.ARRAPPEND j .a 1; JSON.ARRINSERT j .a 1 1; JSON.ARRPOP j .a 0
+JSON.MERGE j $ {"n":1}; JSON.MSET j .n 2; JSON.SET j .a[0] 1; JSON.ARRTRIM j .a 1 200; JSON.FORGET j .a[0]; JSON.CLEAR j .a; JSON.DEL j
 EVAL reads 0; EVAL_RO keeps 0; EVAL copies 0; EVAL grows 0
 LTRIM l 0 0; XTRIM x MAXLEN 700; XDEL x 1-*; HSETEX h FIELDS 1 f1 x; HMSET h f1 x; HSET h f*; HDEL h f*; UNLINK s z; MSET k0 x; DEL k*
 CRDT.RWREM r y; CRDT.DWDISABLE d
@@ -84,6 +89,9 @@ def fill(client):
     for words in "SET k%d", "RPUSH l", "HSET h f%d", "SADD s", "CRDT.RWADD r", "ZADD z 0", "XADD x 1-%d f":
         for i in range(COUNT):
             write(*words.replace("%d", str(i)).encode().split(), (b"%d" % i).ljust(SIZE))
+    write(b"JSON.SET", b"j", b"$", b'{"a":[]}')
+    for _ in range(300):  # nearly the largest document
+        write(b"JSON.ARRAPPEND", b"j", b".a", b'"%s"' % bytes(SIZE).replace(b"\0", b"x"))
     write(b"SET", b"v", bytes(1_000_000))
     write(b"RPUSH", b"ids", *(b"%d" % i for i in range(COUNT)))
 

@@ -20,6 +20,33 @@ async function collect(iterator) {
 }
 
 await run({
+  async json() {
+    const user = { name: 'Zoë', age: 41, on: false, tags: ['a'], home: { name: 'Oslo' } };
+    assert.equal(await r.json.set('u', '$', user), 'OK');
+    assert.equal(await r.json.set('u', '$', 1, { condition: 'NX' }), null);
+    assert.deepEqual(await r.json.get('u'), user);
+    assert.deepEqual(await r.json.get('u', { path: '$..name' }), ['Zoë', 'Oslo']);
+    assert.equal(await r.json.merge('u', '$', { home: null, city: 'Oslo' }), 'OK');
+    assert.equal(await r.json.mSet([{ key: 'v', path: '$', value: { age: 1 } }]), 'OK');
+    assert.deepEqual(await r.json.mGet(['u', 'v', 'none'], '$.age'), [[41], [1], null]);
+    assert.deepEqual(await r.json.type('u', { path: '$.age' }), ['integer']);
+    assert.deepEqual(await r.json.numIncrBy('u', '$.age', 0.5), [41.5]);
+    assert.deepEqual(await r.json.numMultBy('u', '$.age', 2), [83]);
+    assert.deepEqual(await r.json.toggle('u', '$.on'), [1]);
+    assert.deepEqual(await r.json.strAppend('u', '!', { path: '$.name' }), [5]);
+    assert.deepEqual(await r.json.strLen('u', { path: '$.name' }), [5]);
+    assert.deepEqual(await r.json.objKeys('u'), ['name', 'age', 'on', 'tags', 'city']);
+    assert.equal(await r.json.objLen('u'), 5);
+    assert.deepEqual(await r.json.arrAppend('u', '$.tags', 'c', { d: 1 }), [3]);
+    assert.deepEqual(await r.json.arrInsert('u', '$.tags', 1, 'b'), [4]);
+    assert.deepEqual(await r.json.arrIndex('u', '$.tags', 'c'), [2]);
+    assert.deepEqual(await r.json.arrPop('u', { path: '$.tags' }), [{ d: 1 }]);
+    assert.deepEqual(await r.json.arrTrim('u', '$.tags', 1, 5), [2]);
+    assert.deepEqual(await r.json.arrLen('u', { path: '$.tags' }), [2]);
+    assert.equal(await r.json.clear('u', { path: '$.tags' }), 1);
+    assert.deepEqual([await r.json.del('u'), await r.json.forget('v')], [1, 1]);
+  },
+
   async pipelines() {
     const replies = await Promise.all(times(1000, (i) => [r.set(`k${i}`, i), r.get(`k${i}`), r.incr('sum')]).flat());
     assert.deepEqual(replies.filter((_, i) => i % 3 === 1), times(1000, String));

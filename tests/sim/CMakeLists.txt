@@ -4,6 +4,7 @@ starling_library(starling_simulator
     checkers/answers.cc
     checkers/conflicts.cc
     checkers/disks.cc
+    checkers/documents.cc
     checkers/entries.cc
     checkers/expiry.cc
     checkers/peers.cc
@@ -29,9 +30,11 @@ starling_library(starling_simulator
     world/operator.cc
     oracle/oracle.cc
     oracle/act.cc
+    oracle/document.cc
     oracle/entries.cc
     oracle/native.cc
     oracle/redis.cc
+    oracle/redis_json.cc
     oracle/redis_lists.cc
     oracle/redis_streams.cc
     oracle/redis_sorted_sets.cc
@@ -41,6 +44,7 @@ starling_library(starling_simulator
     scenarios/keys.cc
     scenarios/conflicts.cc
     scenarios/copies.cc
+    scenarios/documents.cc
     scenarios/evictions.cc
     scenarios/expiry.cc
     scenarios/formats.cc

@@ -91,8 +91,11 @@ void print_cells(const Json& document) {
 
 int explain_key(Session& session, const Invocation& call, CommandCode code, bool sentences) {
   const Globals& globals = session.globals();
-  const auto answer =
-      ask(session, {.code = code, .db = 0, .key = call.args.front(), .args = {}, .number = 0});
+  const auto answer = ask(session, {.code = code,
+                                    .db = 0,
+                                    .key = call.args.front(),
+                                    .args = {call.args.begin() + 1, call.args.end()},
+                                    .number = 0});
   if (!answer) {
     return fail(globals, session, call.command->name, answer.error());
   }

@@ -88,13 +88,18 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
   return found;
 }
 
-StoreResult<std::string> Explainer::why(const ObjectKey& key) {
+StoreResult<std::string> Explainer::why(const ObjectKey& key,
+                                        std::optional<std::string_view> json_path) {
   const auto found = find(key);
   if (!found) {
     return std::unexpected(found.error());
   }
   std::vector<std::string> sentences;
-  const ObjectType visible = found->visible_type();
+  ObjectType visible = found->visible_type();
+  if (json_path && visible != ObjectType::json && visible != ObjectType::none) {
+    return std::unexpected(StoreError{StoreError::Code::refused,
+                                      shown(key.key) + " is no JSON document; leave out the path"});
+  }
   if (visible == ObjectType::none) {
     sentences.push_back(shown(key.key) +
                         " does not exist here: no write that this node has seen "
@@ -109,12 +114,22 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key) {
                         std::string(type_name(visible)) +
                         " was created last and is what reads show; hidden: " + others + ".");
   }
-  sentences_of(key, found->cells, visible, sentences);
-  if (found->truncated) {
+  if (!json_path) {
+    sentences_of(key, found->cells, visible, sentences);
+  }
+  if (visible == ObjectType::json) {
+    const auto has_match = json_sentences(key, json_path.value_or("$"), sentences);
+    if (!has_match) {
+      return std::unexpected(has_match.error());
+    }
+    visible = *has_match ? visible : ObjectType::none;
+  } else if (found->truncated) {
     sentences.push_back("Only the first " + std::to_string(found->cells.size()) +
                         " parts are shown.");
   }
-  journal_sentences(key, *found, sentences);
+  if (!json_path) {
+    journal_sentences(key, *found, sentences);
+  }
   JsonWriter json;
   json.begin_object();
   json.key("key");
@@ -141,7 +156,10 @@ void Explainer::journal_sentences(const ObjectKey& key, const Found& found,
     const auto stands = [&](const Cell& cell) { return is_live(cell.value, conflict.lost.dot); };
     const bool looked_at = !found.truncated || std::ranges::find(found.cells, conflict.cell.cell,
                                                                  &Cell::name) != found.cells.end();
-    if (looked_at && std::ranges::none_of(found.cells, stands)) {
+    if (conflict.cell.cell.kind() == CellKind::json_root && conflict.cell.cell.subkey() != "$") {
+      out.push_back(told(conflict, names()));  // no other sentence is about this path
+      --left;
+    } else if (looked_at && std::ranges::none_of(found.cells, stands)) {
       out.push_back("Earlier: " + told(conflict, names()));
       --left;
     }
@@ -365,6 +383,8 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
                         "; the bits of several nodes are merged.");
         }
         break;
+      case CellKind::json_root:  // `json_sentences` reads them
+      case CellKind::json_node:
       case CellKind::bitmap_chunk:
       case CellKind::hyperloglog_chunk:  // written together with the root
         break;

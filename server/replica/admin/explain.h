@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
+#include "crdt/json/reader.h"
 #include "server/replica/conflicts/conflict_report.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/replication/members.h"
@@ -22,8 +23,10 @@ class Explainer {
   Explainer(Group& group, const Replicator& replicator, std::string own_name)
       : group_(group), replicator_(replicator), own_name_(std::move(own_name)) {}
 
-  // JSON: {"key","type","sentences":[…]}.
-  [[nodiscard]] StoreResult<std::string> why(const ObjectKey& key);
+  // JSON: {"key","type","sentences":[…]}. With a path it explains these values of a document, and
+  // the type is "none" if there are none.
+  [[nodiscard]] StoreResult<std::string> why(const ObjectKey& key,
+                                             std::optional<std::string_view> json_path = {});
   // JSON: {"key","type","metadata_bytes","cells":[…]}.
   [[nodiscard]] StoreResult<std::string> explain(const ObjectKey& key);
   // The names of the nodes, for people. Valid while this object lives.
@@ -70,6 +73,12 @@ class Explainer {
                        std::vector<std::string>& out) const;
   void deadline_sentences(const std::string& what, const DottedCell& cell,
                           std::vector<std::string>& out) const;
+  // -- JSON documents (explain_json.cc) --
+  // Returns false if the path has no match.
+  [[nodiscard]] StoreResult<bool> json_sentences(const ObjectKey& key, std::string_view path_text,
+                                                 std::vector<std::string>& out) const;
+  void json_value_sentences(json::Reader& reader, const json::Node& node,
+                            std::vector<std::string>& out) const;
   // -- parts of `explain` (explain_cells.cc) --
   void write_cell(JsonWriter& json, const Cell& cell) const;
   void write_parts(JsonWriter& json, const OriginTotals& totals) const;

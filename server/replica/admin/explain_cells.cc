@@ -28,6 +28,10 @@ std::string_view kind_name(CellKind kind) {
       return "bitmap";
     case CellKind::bitmap_chunk:
       return "chunk of bits";
+    case CellKind::json_root:
+      return "JSON root";
+    case CellKind::json_node:
+      return "JSON node";
     case CellKind::mv_register:
       return "mv register";
     case CellKind::flag:

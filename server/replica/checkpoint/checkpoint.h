@@ -69,9 +69,10 @@ class OpOutcomes {
 struct CheckpointRow {
   Streams streams;  // for each origin: n, rolling hash, dictionary, last dependencies
   std::vector<VersionVector::Seal> seals;
-  std::vector<Origin> origins;  // the origin table: a cell names an origin by its index
-  Hlc hlc = 0;                  // the latest timestamp of the clock
-  VersionVector stable;         // the ops that every member had on its disk (R9.2)
+  std::vector<Origin> origins;   // the origin table: a cell names an origin by its index
+  Hlc hlc = 0;                   // the latest timestamp of the clock
+  VersionVector stable;          // the ops that every member had on its disk (R9.2)
+  std::vector<CellKey> orphans;  // the places that OrphanSweep has yet to look at
 
   [[nodiscard]] VersionVector applied() const;  // V at W
 

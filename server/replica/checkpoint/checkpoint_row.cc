@@ -80,6 +80,9 @@ std::string CheckpointRow::encode() const {
   }
   put_be(out, hlc);
   put_version_vector(out, stable);
+  for (const CellKey& place : orphans) {
+    put_bytes(out, encode_cell_key(only_group, place));
+  }
   return out;
 }
 
@@ -104,6 +107,13 @@ std::optional<CheckpointRow> CheckpointRow::decode(std::string_view bytes) {
   }
   row.hlc = in.be<std::uint64_t>();
   row.stable = read_version_vector(in);
+  while (!in.at_end()) {
+    auto place = decode_cell_key(in.bytes());
+    if (!place) {
+      return std::nullopt;
+    }
+    row.orphans.push_back(std::move(*place));
+  }
   return in.complete() ? std::optional(std::move(row)) : std::nullopt;
 }
 

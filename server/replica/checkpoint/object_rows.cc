@@ -2,6 +2,7 @@
 
 #include "crdt/bitmap.h"
 #include "crdt/hyperloglog.h"
+#include "crdt/json/reader.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/counts.h"
 
@@ -16,7 +17,8 @@ void ObjectRows::add(const CellKey& key, const CellValue& value) {
     masked_->emplace(masked_kind(key.cell.kind()), key.cell.subkey());
   }
   (void)look_at(key, value);
-  if (is_value(key.cell.kind()) && is_present(value) && !masked_->contains(key.cell)) {
+  if ((is_value(key.cell.kind()) || is_json(key.cell.kind())) && is_present(value) &&
+      !masked_->contains(key.cell)) {
     rows_[object_type(key.cell.kind())].push_back({key.cell, value});
   }
 }
@@ -67,6 +69,14 @@ std::string ObjectRows::registers(const Rows& rows) {
     }
   }
   return all.redis_string();
+}
+
+std::string ObjectRows::json_text(const Rows& rows) {
+  json::CopiedCells cells;
+  for (const auto& [name, value] : rows) {
+    cells.put(name.subkey(), std::get<DottedCell>(value));
+  }
+  return json::document_text(cells);
 }
 
 std::string ObjectRows::bitmap_text(const Rows& rows) {

@@ -60,6 +60,7 @@ class ObjectRows {
   // The string that Redis has for a HyperLogLog.
   [[nodiscard]] static std::string registers(const Rows& rows);
   [[nodiscard]] static std::string bitmap_text(const Rows& rows);
+  [[nodiscard]] static std::string json_text(const Rows& rows);
 
   std::map<ObjectType, Rows> rows_;
   VisibleType shown_;

@@ -87,6 +87,7 @@ CheckpointRow join_rows(const StateMeaning& ours, const StateMeaning& theirs) {
       own = stream;
     }
   }
+  std::ranges::copy(theirs.row.orphans, std::back_inserter(joined.orphans));
   VersionVector seen = ours.seen;
   seen.join(theirs.seen);
   joined.seals.assign(seen.seals().begin(), seen.seals().end());
@@ -264,9 +265,12 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
     return writer;
   }
   TransferIndexer indexer(store, **writer, sort_bytes, snapshot.get(), now->origins);
-  indexer.rows().put(checkpoint_key(), join_rows(*now, theirs_).encode());
   auto written = write_joins(indexer, *now);
   if (written) {
+    CheckpointRow row = join_rows(*now, theirs_);
+    std::ranges::copy_if(met_, std::back_inserter(row.orphans),
+                         [](const CellKey& key) { return is_json(key.cell.kind()); });
+    indexer.rows().put(checkpoint_key(), row.encode());
     written = indexer.finish();
   }
   if (!written) {
@@ -278,6 +282,9 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
 StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const StateMeaning& now) {
   constexpr std::size_t most_met = 1000;
   met_.clear();
+  std::size_t registers = 0;
+  // A new orphan takes a write of each side. Our write is not among the kept rows, but theirs is.
+  const bool both_wrote = !now.seen.leq(theirs_.seen);
   const auto kept = kept_->rows();
   for (std::uint64_t i = 0; kept->valid() && kept->key() < meta_prefix; kept->next(), ++i) {
     if (mutant("partial_install") && i % 3 == 2) {
@@ -292,8 +299,13 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
       return std::unexpected(undecodable_row("this node"));
     }
     const CellValue joined = join_states({*ours, now.seen}, {*theirs, theirs_.seen});
-    if (met_.size() < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
+    if (registers < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
       met_.push_back(key);
+      ++registers;
+    }
+    if (is_json(kind) && both_wrote &&
+        (met_.empty() || met_.back().object != key.object || !is_json(met_.back().cell.kind()))) {
+      met_.push_back({key.object, {CellKind::json_node, {}}});
     }
     const std::string stored = is_empty(joined) ? "" : encode_stored(kind, joined, now.origins);
     if (auto written = indexer.write(row, key, *ours, joined, stored); !written) {

@@ -110,6 +110,7 @@ ConflictClass class_of(const Conflict& conflict) {
   }
   return conflict.type() == ObjectType::hash         ? ConflictClass::hash
          : conflict.type() == ObjectType::sorted_set ? ConflictClass::zset
+         : conflict.type() == ObjectType::json       ? ConflictClass::json
          : conflict.type() == ObjectType::list       ? ConflictClass::list
                                                      : ConflictClass::string;
 }
@@ -128,6 +129,8 @@ std::string_view name(ConflictClass of) {
       return "counter";
     case ConflictClass::type:
       return "type";
+    case ConflictClass::json:
+      return "json";
     case ConflictClass::stream:
       return "stream";
   }

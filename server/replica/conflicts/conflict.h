@@ -70,8 +70,8 @@ inline constexpr std::size_t conflict_preview_size = 64;
 [[nodiscard]] ConflictSide conflict_side(const Dot& dot, Hlc hlc, std::string_view value);
 
 // The classes by which metrics count conflicts.
-enum class ConflictClass : std::uint8_t { string, hash, zset, list, counter, type, stream };
-inline constexpr std::size_t conflict_classes = 7;
+enum class ConflictClass : std::uint8_t { string, hash, zset, list, counter, type, stream, json };
+inline constexpr std::size_t conflict_classes = 8;
 [[nodiscard]] ConflictClass class_of(const Conflict& conflict);
 [[nodiscard]] std::string_view name(ConflictClass of);
 

@@ -20,6 +20,8 @@ std::string_view part_name(const Conflict& conflict) {
     case CellKind::scored_member:
     case CellKind::scored_totals:
       return "member";
+    case CellKind::json_root:
+      return "path";
     case CellKind::stream_entry:
       return "entry";
     default:

@@ -59,8 +59,11 @@ struct Counts {
   friend bool operator==(const Counts&, const Counts&) = default;
 };
 
-// A key exists while it has a visible cell of such a kind: no header, deadline or tombstone.
-[[nodiscard]] inline bool is_value(CellKind kind) { return kind >= CellKind::string_register; }
+// A key exists while it has a visible cell of such a kind: no header, deadline or tombstone. Only
+// the root counts for a JSON document.
+[[nodiscard]] inline bool is_value(CellKind kind) {
+  return kind >= CellKind::string_register && kind != CellKind::json_node;
+}
 // Fields and members have two halves: a register and totals.
 [[nodiscard]] inline bool has_twin(CellKind kind) {
   return has_place(kind) && kind >= CellKind::hash_field;

@@ -149,7 +149,8 @@ bool MemTable::look_at_single_cells(const Cells& cells, Look& look) const {
   cells.note_use(at);
   while (!cells.is_end(at) && !is_element(cells.kind(at))) {
     const CellKind kind = cells.kind(at);
-    if (kind == CellKind::field_deadline || is_removal(kind) || is_chunk(kind)) {
+    if (kind == CellKind::field_deadline || kind == CellKind::json_node || is_removal(kind) ||
+        is_chunk(kind)) {
       if (kind == CellKind::field_deadline && cells.is_complete()) {
         look.first_field_ends = never_expires;  // deleted fields may have left theirs
       }
@@ -180,8 +181,8 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
   if (!is_complete) {
     for (const CellKind kind :
          {CellKind::deadline, CellKind::string_register, CellKind::string_totals,
-          CellKind::hyperloglog_root, CellKind::bitmap_root, CellKind::mv_register, CellKind::flag,
-          CellKind::dw_flag}) {
+          CellKind::hyperloglog_root, CellKind::bitmap_root, CellKind::json_root,
+          CellKind::mv_register, CellKind::flag, CellKind::dw_flag}) {
       if (const auto whole = cell(entry, {kind, {}}); !whole) {
         return std::unexpected(whole.error());
       }

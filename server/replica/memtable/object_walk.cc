@@ -156,7 +156,8 @@ StoreResult<void> ObjectWalk::stored_cells(const MemTable::Visit& visit) {
     if (walk == MemTable::Walk::stop) {
       break;
     }
-    if (walk == MemTable::Walk::next_kind && is_element(key->cell.kind())) {
+    if (walk == MemTable::Walk::next_kind &&
+        (is_element(key->cell.kind()) || key->cell.kind() == CellKind::json_node)) {
       skip_rows(stored_prefix_ + static_cast<char>(key->cell.kind()));
     } else {
       rows_->next();

@@ -33,7 +33,8 @@ MemTable::Walk VisibleType::see(const CellName& name, const CellValue& value) {
     deadline_ = std::get<DottedCell>(value);
     return MemTable::Walk::on;
   }
-  if (name.kind() == CellKind::field_deadline || is_removal(name.kind())) {
+  if (name.kind() == CellKind::field_deadline || name.kind() == CellKind::json_node ||
+      is_removal(name.kind())) {
     return MemTable::Walk::next_kind;
   }
   if (name.kind() == CellKind::header) {

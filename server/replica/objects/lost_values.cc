@@ -9,6 +9,7 @@
 #include "server/replica/objects/bitmap.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/remove_wins.h"
 
@@ -148,6 +149,8 @@ std::vector<std::string> texts_of_cell(Object& object, const CellName& name) {
       return {read_hyperloglog(object).redis_string()};
     case CellKind::bitmap_root:
       return {read_bitmap(object)};
+    case CellKind::json_root:
+      return {document_text(object)};
     case CellKind::flag:
       return {"on"};
     default:

@@ -124,7 +124,8 @@ MemTable::Look Transaction::look_at_changed(const ObjectKey& object) {
   MemTable::Look look;
   for (const CellKind kind :
        {CellKind::string_register, CellKind::string_totals, CellKind::hyperloglog_root,
-        CellKind::bitmap_root, CellKind::mv_register, CellKind::flag, CellKind::dw_flag}) {
+        CellKind::bitmap_root, CellKind::json_root, CellKind::mv_register, CellKind::flag,
+        CellKind::dw_flag}) {
     if (is_present(read({object, {kind, {}}}))) {
       look.types |= MemTable::bit_of(object_type(kind));
     }

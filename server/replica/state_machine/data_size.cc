@@ -21,12 +21,14 @@ std::int64_t guess_of(const DataSize::Segment& segment) {
   return std::max(segment.added, segment.removed);
 }
 
+bool has_size(CellKind kind) { return is_value(kind) || kind == CellKind::json_node; }
+
 }  // namespace
 
 std::int64_t key_size(const ObjectKey& key) { return size_per_key + std::ssize(key.key.view()); }
 
 std::int64_t cell_size(const CellName& name, const CellValue& value) {
-  if (!is_value(name.kind()) || !is_present(value)) {
+  if (!has_size(name.kind()) || !is_present(value)) {
     return 0;
   }
   const auto* const dotted = std::get_if<DottedCell>(&value);
@@ -67,7 +69,7 @@ void DataSize::note(const Op& op, std::uint64_t key_hash, bool is_new_key, bool 
   Segment& segment = change(key_hash);
   const auto* const assign = std::get_if<Assign>(&op.change);
   const bool is_kill = std::holds_alternative<Kill>(op.change);
-  const bool has_value = !is_kill && is_value(op.key.cell.kind());
+  const bool has_value = !is_kill && has_size(op.key.cell.kind());
   if (assign != nullptr || std::holds_alternative<Increment>(op.change)) {
     const std::int64_t value =
         assign != nullptr ? static_cast<std::int64_t>(assign->bytes.size()) : size_of_counter;

@@ -29,6 +29,7 @@
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/replica/state_machine/log_index.h"
 #include "server/replica/state_machine/open_writes.h"
+#include "server/replica/state_machine/orphan_sweep.h"
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/retry_answers.h"
 #include "server/replica/state_machine/shard_state.h"
@@ -253,6 +254,7 @@ class Group {
   [[nodiscard]] BlockedKeys& blocked_keys() { return blocked_keys_; }
   [[nodiscard]] StreamArrivals& stream_arrivals() { return stream_arrivals_; }
   [[nodiscard]] KeyspaceEvents& keyspace_events() { return changes_; }
+  [[nodiscard]] OrphanSweep& orphans() { return orphans_; }
   [[nodiscard]] KeyLocks& locks() { return locks_; }
   [[nodiscard]] OpenWrites& open_writes() { return open_writes_; }
   [[nodiscard]] const MemTable& memtable() const { return memtable_; }
@@ -329,6 +331,10 @@ class Group {
   void note_undecided(const CellKey& key);
   void look_for_conflicts(const CellKey& key);
   void compare_what_is_read(const CellKey& key, bool several_types);
+  // -- JSON documents (group_json.cc) --
+  void look_at_json(const Entry& entry);
+  // Looks at the cell with this name; nullopt: at the whole document.
+  void look_at_json(const ObjectKey& key, std::optional<std::string_view> name);
   [[nodiscard]] std::expected<Executed, wire::Error> repeat(const wire::Request& request,
                                                             const OpOutcome& outcome,
                                                             const Transaction& transaction);
@@ -374,6 +380,7 @@ class Group {
   OpenWrites open_writes_;
   StrongState strong_;
   ConflictJournal conflicts_;
+  OrphanSweep orphans_;
   RetryAnswers answers_{store_};
   bool has_tombstones_ = false;     // the disk has counter tombstones
   VersionVector tombstone_resets_;  // covers the resets of these tombstones

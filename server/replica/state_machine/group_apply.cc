@@ -135,6 +135,7 @@ void Group::apply(Entry& entry) {
   }
   if (may_meet) {
     note_conflicts_of(entry);
+    look_at_json(entry);
   }
   remember(entry);
   if (!entry.trace.empty() && !recovering_) {

@@ -53,6 +53,7 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
   meta->row.origins = origins_.origins();
   meta->row.hlc = clock_.last();
   meta->row.stable = stable;
+  meta->row.orphans = orphans_.places();
   meta->gc_from = gc_from_;
   meta->index_passed_ms = memtable_.expiry_queue().passed_ms();
   meta->places = log_.take_unsaved();

@@ -152,6 +152,9 @@ void Group::look_for_conflicts(const CellKey& key) {
 void Group::note_conflicts_in(const std::vector<CellKey>& cells) {
   for (const CellKey& key : cells) {
     compare_what_is_read(key, true);
+    if (is_json(key.cell.kind())) {
+      look_at_json(key.object, std::nullopt);
+    }
     memtable_.eviction().evict();
   }
 }

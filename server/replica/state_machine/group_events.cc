@@ -24,7 +24,7 @@ class NoOpFilter {
     const auto* const kill = std::get_if<Kill>(&op.change);
     const bool adds =
         std::holds_alternative<Assign>(op.change) || std::holds_alternative<Increment>(op.change);
-    if (adds && !is_deadline(op.key.cell.kind())) {
+    if (adds && !is_deadline(op.key.cell.kind()) && op.key.cell.kind() != CellKind::json_node) {
       written_.insert(key);
       return false;
     }

@@ -59,6 +59,9 @@ StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
   for (const Origin& origin : row->origins) {
     origins_.intern(origin);
   }
+  for (CellKey& place : row->orphans) {
+    orphans_.note(std::move(place));
+  }
   applied_ = row->applied();
   durable_.join(applied_);
   streams_ = std::move(row->streams);

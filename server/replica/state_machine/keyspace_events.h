@@ -11,6 +11,7 @@
 #include "crdt/deadline.h"
 #include "crdt/entry.h"
 #include "crdt/internal_db.h"
+#include "crdt/json/cells.h"
 #include "server/replica/state_machine/shard_state.h"
 
 namespace starling::replica {
@@ -80,6 +81,11 @@ inline void KeyspaceEvents::wrote(const Op& op) {
       (assign != nullptr && !persists) || std::holds_alternative<Increment>(op.change);
   if (!changed_.empty()) {
     const Changed& last = changed_.back();
+    // The first op of an edit tells what it is. The others remove old values and keep the size.
+    if (kind == CellKind::json_node && is_json(last.kind) && last.key == op.key.object &&
+        (last.added || !added || json::section_of(op.key.cell.subkey()) == json::Section::size)) {
+      return;
+    }
     if (last.key == op.key.object && last.kind == kind && last.added == added &&
         last.what == What::written && last.is_kill == (kill != nullptr)) {
       return;

@@ -17,12 +17,13 @@ namespace starling::resp {
 namespace {
 
 // Inside MULTI it shows the state before the transaction.
-void look(Call& call, StoreResult<std::string> (replica::Replica::*ask)(const ObjectKey&)) {
+template <typename Ask>
+void look(Call& call, const Ask& ask) {
   if (!call.object(call[1]).exists()) {
     call.reply.nil();
     return;
   }
-  const auto json = (call.server.backend().replica().*ask)(ObjectKey{call.db, call[1]});
+  const auto json = ask(call.server.backend().replica(), ObjectKey{call.db, call[1]});
   if (json) {
     write_json(call.reply, *json);
   } else {
@@ -30,8 +31,19 @@ void look(Call& call, StoreResult<std::string> (replica::Replica::*ask)(const Ob
   }
 }
 
-void explain(Call& call) { look(call, &replica::Replica::explain); }
-void why(Call& call) { look(call, &replica::Replica::why); }
+void explain(Call& call) {
+  look(call, [](replica::Replica& replica, const ObjectKey& key) { return replica.explain(key); });
+}
+
+void why(Call& call) {
+  if (call.size() > 3) {
+    call.wrong_arity();
+    return;
+  }
+  look(call, [&](replica::Replica& replica, const ObjectKey& key) {
+    return replica.why(key, call.size() == 3 ? std::optional(call[2]) : std::nullopt);
+  });
+}
 
 // Lists lost values, newest first, and the number of entries that the journal has dropped. KEY
 // names a key in the selected database; without it, the conflicts of all databases are listed.

@@ -15,6 +15,7 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
@@ -51,6 +52,9 @@ std::string dump_of(Object object) {
     case ObjectType::hyperloglog:
       add(text_of(object));
       break;
+    case ObjectType::json:
+      add(replica::document_text(object));
+      break;
     case ObjectType::list: {
       const List list(object);
       list.for_each(0, list.size(),
@@ -80,7 +84,6 @@ std::string dump_of(Object object) {
       break;
     case ObjectType::flag:
     case ObjectType::none:
-    case ObjectType::json:
       add({});
       break;
     case ObjectType::set:
@@ -213,10 +216,10 @@ void write_dumped(Object& target, const Dumped& dumped) {
     case ObjectType::mv_register:
       tx.assign(target.cell(CellKind::mv_register), parts.front());
       break;
+    case ObjectType::json:  // `restore` writes it, because its text may be invalid
     case ObjectType::bitmap:
     case ObjectType::hyperloglog:
     case ObjectType::none:
-    case ObjectType::json:
       break;
   }
 }
@@ -232,6 +235,8 @@ bool part_fits(const Call& call, const Dumped& dumped, std::size_t i) {
     case ObjectType::hash:
       return i % (dumped.has_deadlines ? 3 : 2) == 0 ? call.element_fits(part)
                                                      : call.value_fits(part.size());
+    case ObjectType::json:  // edits may have made it larger than a value
+      return true;
     case ObjectType::stream:
       return i < 2 || i % 2 == 0 || call.value_fits(stream_value_bytes(part));
     default:
@@ -305,7 +310,12 @@ void restore(Call& call) {
   if (*ttl > 0 && deadline <= call.tx->now_ms()) {
     target.erase();  // it has expired already
   } else {
-    write_dumped(target, *dumped);
+    if (dumped->type != ObjectType::json) {
+      write_dumped(target, *dumped);
+    } else if (const auto set = restore_document(target, dumped->parts.front()); !set) {
+      call.reply.error("ERR Bad data format: " + set.error());
+      return;
+    }
     write_groups(target, dumped->groups);
     if (*ttl > 0 && target.exists()) {
       target.expire_at(deadline);

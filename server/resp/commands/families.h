@@ -29,6 +29,8 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> group_claim_commands();
 [[nodiscard]] std::span<const Binding> group_delete_commands();
 [[nodiscard]] std::span<const Binding> group_info_commands();
+[[nodiscard]] std::span<const Binding> json_read_commands();
+[[nodiscard]] std::span<const Binding> json_write_commands();
 [[nodiscard]] std::span<const Binding> sorted_set_commands();
 [[nodiscard]] std::span<const Binding> sorted_set_range_commands();
 [[nodiscard]] std::span<const Binding> sorted_set_algebra_commands();

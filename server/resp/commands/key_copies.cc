@@ -9,6 +9,7 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
@@ -133,6 +134,11 @@ void write_copy(const Object& from, Object& to) {
     case ObjectType::stream:
       copy_stream(from, to);
       break;
+    case ObjectType::json:
+      if (const auto set = restore_document(to, replica::document_text(from)); !set) {
+        tx.fail({StoreError::Code::refused, set.error()});
+      }
+      break;
     case ObjectType::hyperloglog: {
       const HyperLogLog registers = replica::read_hyperloglog(from);
       to.clear_for(ObjectType::hyperloglog);
@@ -150,7 +156,6 @@ void write_copy(const Object& from, Object& to) {
       break;
     }
     case ObjectType::none:
-    case ObjectType::json:
       break;
   }
   if (deadline && to.exists()) {  // a set of masked elements leaves no copy

@@ -47,6 +47,7 @@ std::string_view encoding(const Object& object) {
     case ObjectType::stream:
       return "stream";
     case ObjectType::hyperloglog:
+    case ObjectType::json:
       return "raw";
     default:
       return "cells";  // types that Redis does not have

@@ -50,6 +50,9 @@ void exists(Call& call) {
 
 // Redis stores a HyperLogLog in a string.
 std::string_view redis_type(ObjectType type) {
+  if (type == ObjectType::json) {
+    return "ReJSON-RL";
+  }
   return type_name(type == ObjectType::hyperloglog ? ObjectType::string : type);
 }
 

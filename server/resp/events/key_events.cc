@@ -154,6 +154,9 @@ std::optional<EventRule> find_rule_by_options(const Call& call) {
   if (name == "hgetex" || (name.starts_with('h') && name.contains("expire"))) {
     return EventRule{name, "hexpire", 'h'};
   }
+  if (call.info.group == Group::json) {
+    return EventRule{name, name == "json.forget" ? "json.del" : name, 'd', Gone::is_meant};
+  }
   if (name == "crdt.promote") {
     return EventRule{name, "promote", 'g'};
   }
@@ -338,6 +341,9 @@ std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed
       return event("rpush", "lrem", 'l');
     case CellKind::stream_entry:
       return event("xadd", "xdel", 't');
+    case CellKind::json_root:
+    case CellKind::json_node:
+      return event("json.set", "json.del", 'd');
     default:
       return std::nullopt;
   }
@@ -363,7 +369,8 @@ ObjectType stored_type(Backend& backend, const ObjectKey& key) {
 
 // The event for a delete that leaves values of other nodes.
 KeyEvent partial_delete(const ObjectKey& key, ObjectType type) {
-  const CellKind kind = kind_of_elements(type).value_or(CellKind::string_register);
+  const CellKind kind = kind_of_elements(type).value_or(
+      type == ObjectType::json ? CellKind::json_node : CellKind::string_register);
   return *event_of({.key = key, .kind = kind, .added = false});
 }
 
@@ -512,14 +519,16 @@ void KeyEvents::notify_changes() {
     const bool is_emptied = change.kind == CellKind::header && !change.added;
     const bool is_made_anew = key.last_addition != nullptr && key.last_addition > &change;
     key.is_deleted = is_emptied && is_made_anew;
-    if (!key.is_deleted && !change.added && (is_emptied || key.last == &change)) {
+    if (!key.is_deleted && !change.added && change.kind != CellKind::json_node &&
+        (is_emptied || key.last == &change)) {
       const ObjectType type = stored_type(backend_, change.key);
       key.is_deleted = type == ObjectType::none;
       if (change.is_kill && !key.is_deleted) {
         events.push_back(partial_delete(change.key, type));
       }
     }
-    if (key.is_deleted) {
+    // JSON.SET replaces a whole document with a kill.
+    if (key.is_deleted && !(is_made_anew && is_json(key.last_addition->kind))) {
       events.push_back({change.key, "del", 'g'});
     }
     killed = change.is_kill ? &change.key : nullptr;

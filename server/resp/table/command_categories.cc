@@ -27,6 +27,8 @@ std::string_view category_of(Group group) {
       return "@list";
     case Group::stream:
       return "@stream";
+    case Group::json:
+      return "@json";
     case Group::sorted_set:
       return "@sortedset";
     case Group::transactions:

@@ -13,6 +13,7 @@
 #include "server/resp/command_rows/hash_deadlines.h"
 #include "server/resp/command_rows/hashes.h"
 #include "server/resp/command_rows/hyperloglogs.h"
+#include "server/resp/command_rows/json.h"
 #include "server/resp/command_rows/keys.h"
 #include "server/resp/command_rows/lists.h"
 #include "server/resp/command_rows/pubsub.h"
@@ -41,7 +42,7 @@ consteval auto joined(const CommandInfo (&... families)[sizes]) {
 constexpr auto commands = [] {
   using namespace command_rows;
   return joined(string_rows, key_rows, hash_rows, hash_deadline_rows, set_rows, list_rows,
-                sorted_set_rows, bitmap_rows, hyperloglog_rows, geo_rows, stream_rows,
+                sorted_set_rows, bitmap_rows, hyperloglog_rows, geo_rows, stream_rows, json_rows,
                 transaction_rows, pubsub_rows, connection_rows, server_rows, scripting_rows,
                 cluster_rows, user_rows, crdt_rows, sentinel_rows);
 }();
@@ -144,6 +145,8 @@ std::string_view group_name(Group group) {
       return "geo";
     case Group::stream:
       return "stream";
+    case Group::json:
+      return "json";
     case Group::sorted_set:
       return "sorted-set";
     case Group::transactions:

@@ -73,6 +73,7 @@ enum class Group : std::uint8_t {
   hyperloglog,
   geo,
   stream,
+  json,
   transactions,
   pubsub,
   connection,

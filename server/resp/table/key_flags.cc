@@ -29,21 +29,23 @@ constexpr std::array<Alike, 21> groups{{
     {{"RW access update", ""},
      " getset getex setbit incr decr incrby decrby incrbyfloat move hincrby hincrbyfloat zincrby "
      "eval "
-     "evalsha fcall hgetex "},
+     "evalsha fcall hgetex json.numincrby json.nummultby json.numpowby json.toggle "},
     {{"RW access update variable_flags", ""}, " set bitfield "},
     {{"RW access delete", ""},
      " getdel spop zmpop zpopmax zpopmin lpop rpop lmpop blpop brpop blmpop "
-     "bzpopmin bzpopmax bzmpop hgetdel delifeq "},
+     "bzpopmin bzpopmax bzmpop hgetdel delifeq json.arrpop "},
     {{"RW insert", ""},
      " pfadd append hsetnx sadd lpush rpush lpushx rpushx linsert "
-     "xgroup|create xgroup|createconsumer crdt.rwadd crdt.dwenable "},
+     "xgroup|create xgroup|createconsumer crdt.rwadd crdt.dwenable "
+     "json.arrappend json.arrinsert json.strappend "},
     {{"RW update", ""},
      " geoadd setrange expire pexpire expireat pexpireat persist hmset hset zadd lset xadd xsetid "
      "xack xclaim xgroup|setid hexpire hpexpire hexpireat hpexpireat hpersist hsetex "
-     "crdt.promote "},
+     "crdt.promote json.set json.mset json.merge "},
     {{"RW delete", ""},
      " hdel srem lrem ltrim zrem zremrangebylex zremrangebyrank zremrangebyscore xdel xdelex xtrim "
-     "xautoclaim xgroup|delconsumer xgroup|destroy crdt.rwrem crdt.dwdisable "},
+     "xautoclaim xgroup|delconsumer xgroup|destroy crdt.rwrem crdt.dwdisable "
+     "json.del json.forget json.clear json.arrtrim "},
     {{"RW update delete", ""}, " xackdel "},
     {{"RW delete variable_flags", ""}, " delex "},
     {{"RM delete", ""}, " del unlink "},

@@ -84,7 +84,6 @@ constexpr auto option_refusals = std::to_array<OptionRefusal>({
 
 // Modules that are part of Redis 8.
 constexpr auto modules = std::to_array<Refusal>({
-    {"json.", "there are no JSON documents: keep the text in a string, or its members in a hash"},
     {"ft.", "there is no search index: keep a set or a sorted set for each question"},
     {"ts.", "there are no time series: use a stream, or a sorted set by time"},
     {"bf.", "there are no Bloom filters: a set is exact, PFADD counts distinct elements"},
@@ -150,7 +149,7 @@ bool is_refused_command(std::string_view name) {
 
 bool is_refused_category(std::string_view name) {
   constexpr auto categories = std::to_array<std::string_view>(
-      {"array", "bloom", "cms", "cuckoo", "json", "search", "tdigest", "timeseries", "topk"});
+      {"array", "bloom", "cms", "cuckoo", "search", "tdigest", "timeseries", "topk"});
   return std::ranges::count(categories, lower(name)) > 0;
 }
 

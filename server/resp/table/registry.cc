@@ -29,6 +29,8 @@ std::vector<CommandFamily> command_families() {
       {group_claim_commands(), true},
       {group_delete_commands(), true},
       {group_info_commands(), true},
+      {json_read_commands(), true},
+      {json_write_commands(), true},
       {sorted_set_commands(), true},
       {sorted_set_range_commands(), true},
       {sorted_set_algebra_commands(), true},

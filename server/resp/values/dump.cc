@@ -25,6 +25,7 @@ std::size_t parts_of_element(ObjectType type) {
     case ObjectType::flag:
     case ObjectType::dw_flag:
     case ObjectType::mv_register:
+    case ObjectType::json:
     case ObjectType::list:
     case ObjectType::set:
     case ObjectType::rw_set:
@@ -36,7 +37,6 @@ std::size_t parts_of_element(ObjectType type) {
     case ObjectType::hyperloglog:  // dumped as the string that it is in Redis
     case ObjectType::bitmap:
     case ObjectType::none:
-    case ObjectType::json:
       break;
   }
   return 0;
@@ -123,7 +123,7 @@ std::optional<Dumped> read_own_dump(std::string_view bytes) {
   }
   const std::size_t step = parts_of_element(dumped.type) + (dumped.has_deadlines ? 1 : 0);
   const bool single = dumped.type == ObjectType::string || dumped.type == ObjectType::flag ||
-                      dumped.type == ObjectType::mv_register;
+                      dumped.type == ObjectType::mv_register || dumped.type == ObjectType::json;
   const bool may_be_empty = dumped.type == ObjectType::rw_set || dumped.type == ObjectType::dw_flag;
   if (!in.ok() || version != dump_version || step == 0 || (dumped.parts.empty() && !may_be_empty) ||
       dumped.parts.size() % step != 0 || (single && dumped.parts.size() != 1)) {

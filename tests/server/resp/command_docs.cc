@@ -28,6 +28,7 @@ constexpr std::array groups{
     std::pair{Group::list, "Lists"},
     std::pair{Group::sorted_set, "Sorted sets"},
     std::pair{Group::stream, "Streams"},
+    std::pair{Group::json, "JSON documents"},
     std::pair{Group::bitmap, "Bitmaps"},
     std::pair{Group::hyperloglog, "HyperLogLogs"},
     std::pair{Group::geo, "Geo"},

@@ -157,10 +157,10 @@ TEST_CASE("flags, groups and shapes have names of their own") {
     groups.insert(group_name(facts.group));
     CHECK_FALSE(reply_shape_name(facts.reply).empty());
   });
-  CHECK(groups == std::set<std::string_view>{"string", "generic", "hash", "set", "list",
-                                             "sorted-set", "stream", "bitmap", "hyperloglog", "geo",
-                                             "transactions", "pubsub", "connection", "server",
-                                             "scripting", "cluster", "starling"});
+  CHECK(groups == std::set<std::string_view>{
+                      "string", "generic", "hash", "set", "list", "sorted-set", "stream", "json",
+                      "bitmap", "hyperloglog", "geo", "transactions", "pubsub", "connection",
+                      "server", "scripting", "cluster", "starling"});
 }
 
 }  // namespace

@@ -477,7 +477,7 @@ TEST_CASE("commands of Redis that are not here say what to do instead") {
     CHECK_MESSAGE((answer.starts_with("-ERR ") && answer.contains(part)), line, ": ", answer);
   };
   says("PSYNC ? -1", "kvd with --join");
-  says("JSON.SET k $ 1", "keep the text in a string");
+  says("TS.ADD k * 1", "no time series");
   says("ft.search i x", "no search index");
   says("VADD k VALUES 1 1 e", "no vector sets");
   says("LATENCY GRAPH command", "LATENCY HISTORY");

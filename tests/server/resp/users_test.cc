@@ -444,7 +444,7 @@ TEST_CASE("a user who may read all keys may read by patterns and export, but not
 
 TEST_CASE("a rule may name a command of Redis that is refused here") {
   ServerWithUsers server;
-  CHECK(server.redis.ask("ACL SETUSER replica +PSYNC +replconf +ping -cluster|meet +json.get") ==
+  CHECK(server.redis.ask("ACL SETUSER replica +PSYNC +replconf +ping -cluster|meet +ft.search") ==
         "OK");
   CHECK(server.rules_of("replica") == "off resetchannels -@all +ping");
   CHECK(server.redis.ask("ACL SETUSER replica +psynk").contains("Unknown command"));

@@ -108,8 +108,10 @@ class TrueConflicts final : public Checker {
                                                        const Wrote& won) {
     const auto* loser = std::get_if<Assign>(&lost.op->change);
     const auto* winner = std::get_if<Assign>(&won.op->change);
-    if (loser == nullptr || winner == nullptr || lost.op->key != line.cell ||
-        won.op->key != line.cell) {
+    // A line about a document names a path, and shows whole subtrees.
+    const bool is_document = is_json(line.cell.cell.kind());
+    if (loser == nullptr || winner == nullptr || lost.op->key != won.op->key ||
+        (!is_document && won.op->key != line.cell)) {
       return "the two do not write the same cell";
     }
     if (had_seen(lost, line.won.dot) || had_seen(won, line.lost.dot)) {
@@ -123,6 +125,9 @@ class TrueConflicts final : public Checker {
     }
     if ((line.cell.cell.kind() == CellKind::stream_entry) != (line.kind == ConflictKind::same_id)) {
       return "the line is of another kind";
+    }
+    if (is_document) {
+      return "";
     }
     if (value_of(line.cell, *loser) == value_of(line.cell, *winner)) {
       return "both wrote the same";
@@ -230,6 +235,7 @@ class JournalKeeps final : public Checker {
       } else if (replica::is_value(op.key.cell.kind())) {
         look_at_cell(node, op.key, may_meet ? journal.told : journal.possible);
       }
+      look_at_document(node, op.key.object, journal.possible);
     }
   }
 
@@ -424,6 +430,21 @@ class JournalKeeps final : public Checker {
       }
       compare_types(node.state, key.object, finder);
     });
+  }
+
+  // Equal values, and those in a deleted container, have no line.
+  static void look_at_document(const NodeHistory& node, const ObjectKey& key, Lines& into) {
+    const auto& cells = node.state.cells();
+    for (auto cell = cells.lower_bound({key, CellName::first_at(CellKind::json_root)});
+         cell != cells.end() && cell->first.object == key && is_json(cell->first.cell.kind());
+         ++cell) {
+      const auto& values = std::get<DottedCell>(cell->second.value);
+      for (const Sibling& sibling : values.siblings()) {
+        if (&sibling != values.winner()) {
+          into[{sibling.dot, values.winner()->dot}] = {.when = values.winner()->hlc};
+        }
+      }
+    }
   }
 
   // Looks at the values that a kill has left. They may now have lost to another value than before.

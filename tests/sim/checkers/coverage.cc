@@ -41,6 +41,10 @@ constexpr const char* wanted[] = {
     "branch write takes the expired key away first", "branch deadline of no key",
     "branch later of concurrent deadlines", "branch concurrent raises or lowerings",
     "branch add masked by a concurrent remove", "branch tombstone of a remove deleted",
+    // JSON documents
+    "command JSON.SET", "command JSON.GET", "command JSON.DEL", "command JSON.NUMINCRBY",
+    "command JSON.ARRAPPEND", "command JSON.ARRINSERT", "command JSON.ARRPOP",
+    "branch orphans removed",
     // bounds
     "branch held entries fill most of their bound", "branch push fills most of the credit",
     "branch answer to a pull fills most of its bound", "branch more under way than the credit",

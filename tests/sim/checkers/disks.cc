@@ -269,8 +269,8 @@ class Recount final : public Checker {
           if (const auto at = deadline_of(std::get<DottedCell>(cell.value))) {
             deadlines.emplace(std::pair(key.object, key.cell.subkey()), *at);
           }
-        } else if (key.cell.kind() != CellKind::header && !is_removal(key.cell.kind()) &&
-                   is_present(cell.value)) {
+        } else if (key.cell.kind() != CellKind::header && key.cell.kind() != CellKind::json_node &&
+                   !is_removal(key.cell.kind()) && is_present(cell.value)) {
           if (object == items.end() || object->first != key.object) {
             object = items.emplace_hint(items.end(), key.object, replica::Counts{});
           }

@@ -284,6 +284,8 @@ class FinalChecks {
       redis("CRDT.RWCARD");
     } else if (type == wire::Result("dwflag")) {
       native(CommandCode::dw_flag_get);
+    } else if (type == wire::Result("json")) {
+      redis("JSON.GET");
     } else if (type == wire::Result("zset")) {
       redis("ZCARD");
       door.push_back(

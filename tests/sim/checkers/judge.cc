@@ -15,8 +15,9 @@ using replica::Record;
 
 Checkers all_checkers() {
   Checkers all;
-  for (auto* some : {checkers_of_entries, checkers_of_answers, checkers_of_expiry,
-                     checkers_of_disks, checkers_of_conflicts, checkers_of_peers}) {
+  for (auto* some :
+       {checkers_of_entries, checkers_of_answers, checkers_of_expiry, checkers_of_disks,
+        checkers_of_conflicts, checkers_of_peers, checkers_of_documents}) {
     std::ranges::move(some(), std::back_inserter(all));
   }
   return all;
@@ -188,13 +189,17 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   }
 }
 
-// Handles an entry without a request: a seal, or a deletion of tombstones or of expired or evicted
-// keys.
+// Handles an entry without a request: a seal, or a deletion of tombstones, of orphans or of expired
+// or evicted keys.
 void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   if (std::holds_alternative<Seal>(written.entry.ops.front().change)) {
     history_.link(written, {});
     node.answered = written.last().n;
     coverage_.hit("branch ended origins sealed");
+    return;
+  }
+  if (written.entry.ops.front().key.cell.kind() == CellKind::json_node) {
+    swept(node, written);
     return;
   }
   if (is_removal(written.entry.ops.front().key.cell.kind())) {
@@ -251,6 +256,19 @@ void Judge::collected(NodeHistory& node, Written& written) {
     }
   }
   coverage_.hit("branch tombstone of a remove deleted");
+}
+
+// The oracle ignores such an entry. So a later answer shows if it has removed a visible value.
+void Judge::swept(NodeHistory& node, Written& written) {
+  if (!std::ranges::all_of(written.entry.ops, [](const Op& op) {
+        return op.key.cell.kind() == CellKind::json_node &&
+               std::holds_alternative<Remove>(op.change);
+      })) {
+    complain("R1.3", node.name + " edits a document without a request");
+  }
+  history_.link(written, {});
+  node.answered = written.last().n;
+  coverage_.hit("branch orphans removed");
 }
 
 // Reads the entries that the node itself has written in this tick.

@@ -110,6 +110,7 @@ class Judge {
   [[nodiscard]] Oracle::Answer wanted_of_parts(const Ran& ran);
   [[nodiscard]] static bool has_met_other_type(const Ran& ran);
   void count(const Ran& ran, const Oracle::Answer& wanted);
+  void swept(NodeHistory& node, Written& written);
   void expired(NodeHistory& node, Written& written, const Tick& tick);
   void collected(NodeHistory& node, Written& written);
   [[nodiscard]] std::vector<const OracleEntry*> applied_before(NodeHistory& node,

@@ -83,11 +83,13 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
   for (const ObjectType other :
        {ObjectType::rw_set, ObjectType::dw_flag, ObjectType::string, ObjectType::hash,
         ObjectType::set, ObjectType::flag, ObjectType::mv_register, ObjectType::sorted_set,
-        ObjectType::list, ObjectType::hyperloglog, ObjectType::stream, ObjectType::bitmap}) {
+        ObjectType::list, ObjectType::hyperloglog, ObjectType::stream, ObjectType::bitmap,
+        ObjectType::json}) {
     const bool collection = other == ObjectType::rw_set || other == ObjectType::hash ||
                             other == ObjectType::set || other == ObjectType::sorted_set ||
                             other == ObjectType::list || other == ObjectType::hyperloglog ||
-                            other == ObjectType::stream || other == ObjectType::bitmap;
+                            other == ObjectType::stream || other == ObjectType::bitmap ||
+                            other == ObjectType::json;
     others = others || (object_.has(other) && (other != type || collection));
   }
   if (others) {
@@ -399,6 +401,41 @@ std::string Act::placed_between(const std::string& before, const std::string& af
                              : std::string(1, '\x3F');  // real positions begin with greater bytes
   }
   return before + (after.starts_with(before) ? '\x10' : '\x80');
+}
+
+// Null for a command that is only tried.
+const Placement* Act::next_placement() {
+  const auto& placements = oracle_.entries_[view_.pending].placements;
+  const std::size_t i = answer_.placed_values++;
+  return i < placements.size() ? &placements[i] : nullptr;
+}
+
+Placement Act::place_value(std::string step, std::pair<Hlc, std::uint64_t> rank) {
+  const Placement* const real = next_placement();
+  return {real != nullptr ? real->id : answer_.placed_values, std::move(step), rank};
+}
+
+Placement Act::place_new_member(std::string name) {
+  const Placement* const real = next_placement();
+  answer_.made_id = true;  // the rank depends on the timestamp
+  return {real != nullptr ? real->id : answer_.placed_values,
+          std::move(name),
+          {oracle_.entry(view_.pending).hlc,
+           real != nullptr ? real->rank.second : answer_.placed_values}};
+}
+
+Placement Act::place_element(const std::string& before, const std::string& after) {
+  if (const Placement* const real = next_placement()) {
+    answer_.in_place =
+        answer_.in_place && before < real->step && (after.empty() || real->step < after);
+    return {real->id, real->step};
+  }
+  // Just behind `before`, and before the elements that were put there earlier.
+  constexpr std::size_t longer_than_positions = 4096;
+  std::string step = before;
+  step.resize(std::max(before.size(), after.starts_with(before) ? after.size() : 0) +
+              longer_than_positions);
+  return {answer_.placed_values, step + '\1'};
 }
 
 void Act::add_to_list(std::size_t place, const std::string& value) {

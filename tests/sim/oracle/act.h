@@ -78,6 +78,14 @@ class Act {
   // because it replaces them. False if no register rises, and so nothing is written.
   bool count_in(const HyperLogLog& more);
   [[nodiscard]] std::vector<std::string> positions() const;
+  // The names of the next JSON value of the entry, by which later entries know it.
+  [[nodiscard]] Placement place_value(std::string step, std::pair<Hlc, std::uint64_t> rank);
+  [[nodiscard]] Placement place_new_member(std::string name);
+  [[nodiscard]] Placement place_element(const std::string& before, const std::string& after);
+  [[nodiscard]] static std::string json_location(std::uint64_t container, const std::string& step) {
+    return std::to_string(container) + "/" + step;
+  }
+  [[nodiscard]] const Origin& origin() const { return oracle_.entry(view_.pending).origin; }
   // False for a command without an entry, such as a blocking pop that has timed out.
   [[nodiscard]] bool has_entry() const { return view_.pending != no_entry; }
   [[nodiscard]] std::vector<std::string> elements() const;
@@ -89,6 +97,7 @@ class Act {
 
  private:
   [[nodiscard]] std::string placed_between(const std::string& before, const std::string& after);
+  [[nodiscard]] const Placement* next_placement();
   void leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value);
   void take_writes(ObjectType type, const std::string& element);
   void make_way();

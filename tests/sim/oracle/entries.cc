@@ -4,9 +4,11 @@
 
 #include "crdt/bitmap.h"
 #include "crdt/deadline.h"
+#include "crdt/json/cells.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream_group.h"
 #include "crdt/varint.h"
+#include "tests/sim/oracle/act.h"
 #include "tests/sim/oracle/oracle.h"
 
 namespace starling::sim {
@@ -52,6 +54,9 @@ std::optional<Oracle::Part> Oracle::part_of(CellKind kind) {
       return Part::bitmap_size;
     case CellKind::bitmap_chunk:
       return Part::bit_flips;
+    case CellKind::json_root:
+    case CellKind::json_node:
+      return Part::json_value;
     case CellKind::mv_register:
       return Part::mv_value;
     case CellKind::flag:
@@ -125,6 +130,10 @@ void Oracle::apply(const Op& op, const View& view) {
     }
     return;
   }
+  if (is_json(op.key.cell.kind())) {
+    apply_to_document(op, view);
+    return;
+  }
   Atom atom;
   atom.part = part_of(op.key.cell.kind()).value_or(Part::flag);
   atom.type = object_type(op.key.cell.kind());
@@ -173,6 +182,44 @@ void Oracle::apply(const Op& op, const View& view) {
       atom.bytes = assign->bytes;
     }
     leave(key, view, std::move(atom));
+  }
+}
+
+std::optional<Document::Value> json_value_of(const Op& op) {
+  const std::string_view name = op.key.cell.subkey();
+  const auto* const assign = std::get_if<Assign>(&op.change);
+  if (assign == nullptr || !is_json(op.key.cell.kind()) ||
+      json::section_of(name) != json::Section::child) {
+    return std::nullopt;
+  }
+  const json::Stored stored = json::decode_stored(assign->bytes);
+  return Document::Value{
+      json::container_of(name),
+      {stored.id, std::string(json::step_of(name)), {stored.rank.time, stored.rank.number}},
+      std::string(stored.text)};
+}
+
+// Heads and sizes show nothing.
+void Oracle::apply_to_document(const Op& op, const View& view) {
+  const std::string_view name = op.key.cell.subkey();
+  Atom atom{.part = Part::json_value,
+            .type = ObjectType::json,
+            .sub = Act::json_location(json::container_of(name), std::string(json::step_of(name)))};
+  if (json::section_of(name) == json::Section::sum) {
+    atom.part = Part::json_increment;
+    atom.sub = name;
+  } else if (json::section_of(name) != json::Section::child) {
+    return;
+  }
+  take(op.key.object, view,
+       [&](const Atom& other) { return other.part == atom.part && other.sub == atom.sub; });
+  if (const auto value = json_value_of(op)) {
+    atom.value = *value;
+    leave(op.key.object, view, std::move(atom));
+  } else if (const auto* const assign = std::get_if<Assign>(&op.change)) {
+    atom.value.place.id = json::owner_of_sum(name).tag;
+    atom.delta = saturate(json::Sum::decode(assign->bytes).total.units);
+    leave(op.key.object, view, std::move(atom));
   }
 }
 
@@ -228,6 +275,9 @@ std::string Oracle::shown(const ObjectKey& key, const View& view) const {
   }
   if (object.has(ObjectType::bitmap)) {
     text += " bits " + object.bitmap.text();
+  }
+  if (const Document::Value* const root = object.document.root()) {
+    text += " document " + object.document.text_of(*root, /*by_name=*/true);
   }
   if (object.flag) {
     text += " flag";

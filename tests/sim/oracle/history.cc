@@ -194,8 +194,12 @@ void History::link(Written& written, const std::vector<wire::Result>& results) {
                                std::string(1, static_cast<char>(ObjectType::bitmap)));
   bool makes_bitmap = false;
   std::vector<std::string> positions;
+  std::vector<Placement> placements;
   for (const Op& op : entry.ops) {
     makes_bitmap = makes_bitmap || op.key.cell == bitmap_header;
+    if (auto value = json_value_of(op)) {
+      placements.push_back(std::move(value->place));
+    }
     const CellKind kind = op.key.cell.kind();
     const bool is_placed = kind == CellKind::list_element || kind == CellKind::stream_entry;
     if (is_placed && std::holds_alternative<Assign>(op.change)) {
@@ -203,7 +207,8 @@ void History::link(Written& written, const std::vector<wire::Result>& results) {
     }
   }
   written.id = oracle_.add_entry({entry.origin, entry.first, entry.last(), entry.deps, entry.hlc,
-                                  entry.op_id, results, std::move(positions), makes_bitmap});
+                                  entry.op_id, results, std::move(positions), makes_bitmap,
+                                  std::move(placements)});
   if (entry.op_id) {
     by_op_id_[*entry.op_id].push_back(written.id);
   }

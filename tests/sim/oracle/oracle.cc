@@ -20,7 +20,8 @@ using wire::Result;
 constexpr std::array all_types{ObjectType::rw_set,      ObjectType::dw_flag,    ObjectType::string,
                                ObjectType::hash,        ObjectType::set,        ObjectType::flag,
                                ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list,
-                               ObjectType::hyperloglog, ObjectType::stream,     ObjectType::bitmap};
+                               ObjectType::hyperloglog, ObjectType::stream,     ObjectType::bitmap,
+                               ObjectType::json};
 constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 
 std::optional<std::int64_t> as_integer(const std::string& text) {
@@ -107,12 +108,13 @@ bool Oracle::Object::has(ObjectType type) const {
       return !list.empty();
     case ObjectType::bitmap:
       return bitmap.size > 0;
+    case ObjectType::json:
+      return document.root() != nullptr;
     case ObjectType::hyperloglog:
       return registers.has_value();
     case ObjectType::stream:
       return !stream.cells.empty() || !stream.entries.empty();
     case ObjectType::none:
-    case ObjectType::json:
       break;
   }
   return false;
@@ -184,6 +186,9 @@ Hlc Oracle::Object::created(ObjectType type) const {
   }
   if (type == ObjectType::hyperloglog && registers) {
     return registers->oldest;
+  }
+  if (type == ObjectType::json) {
+    return document.oldest_root();
   }
   if (type == ObjectType::stream) {
     return stream.cells.empty() ? stream.oldest : stream.cells.begin()->second;
@@ -314,6 +319,10 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
     case Part::bitmap_size:
     case Part::bit_flips:
       return object.bitmap.add(atom);
+    case Part::json_value:
+      return object.document.add({atom.value.container, atom.value.place, atom.value.text, rank});
+    case Part::json_increment:
+      return object.document.add_increment(atom.value.place.id, atom.delta);
     case Part::deadline: {
       const std::int64_t at = time.local(entry.origin, atom.delta);
       object.deadline = std::max(object.deadline.value_or(at), at);

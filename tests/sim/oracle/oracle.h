@@ -20,6 +20,7 @@
 #include "crdt/hyperloglog.h"
 #include "crdt/stream.h"
 #include "server/replica/base/deadline_clocks.h"
+#include "tests/sim/oracle/document.h"
 #include "wire/messages.h"
 
 namespace starling::sim {
@@ -51,7 +52,8 @@ struct OracleEntry {
   std::vector<wire::Result> results;  // of the request, as first answered
   // Positions of the list elements, and subkeys of the stream entries, that it added, in its order.
   std::vector<std::string> positions{};
-  bool makes_bitmap = false;  // never before disk format 4
+  bool makes_bitmap = false;            // never before disk format 4
+  std::vector<Placement> placements{};  // of the JSON values that it wrote, in its order
 };
 
 // The specification. Each command adds *atoms*, for example "this value was set", and removes
@@ -74,6 +76,7 @@ class Oracle {
     bool leaves_the_same = true;  // true if the effect is the same as that of the compared entry
     std::vector<std::string> branches;  // branches of the specification, for coverage
     std::size_t placed = 0;             // number of list elements that were added so far
+    std::size_t placed_values = 0;      // the same for JSON values
     bool in_place = true;               // false: an element is not between its neighbours
     bool made_id = false;               // it has an ID that only the real entry tells
     bool chose_form = false;            // only the real entry tells whether SETBIT made a bitmap
@@ -151,6 +154,8 @@ class Oracle {
     registers,
     bitmap_size,
     bit_flips,
+    json_value,
+    json_increment,
     deadline,
     field_deadline,
     header
@@ -172,6 +177,7 @@ class Oracle {
     // Of a consumer group: the stream entries that it has delivered.
     std::set<Added> delivered{};
     Flips flips{};
+    Document::Value value{};  // of a JSON increment: the number
   };
   using Rank = std::tuple<Hlc, Origin, std::uint64_t>;
   struct Number {  // a string or a hash field
@@ -247,6 +253,7 @@ class Oracle {
     Stream stream;
     std::optional<Registers> registers;
     Bitmap bitmap;
+    Document document;
     std::map<ObjectType, Hlc> headers;
     std::map<ObjectType, Rank> creations;  // the latest header of each type
     std::set<std::uint64_t> deadline_nodes;
@@ -268,6 +275,7 @@ class Oracle {
 
   [[nodiscard]] std::string shown(const ObjectKey& key, const View& view) const;
   void apply(const Op& op, const View& view);
+  void apply_to_document(const Op& op, const View& view);
   [[nodiscard]] std::set<Added> delivered(const ObjectKey& key, const std::string& payload,
                                           const View& view) const;
   [[nodiscard]] static std::optional<Part> part_of(CellKind kind);
@@ -305,6 +313,9 @@ void Oracle::take(const ObjectKey& key, const View& view, const Which& which) {
     }
   }
 }
+
+// The value that an op writes; nullopt for other ops.
+[[nodiscard]] std::optional<Document::Value> json_value_of(const Op& op);
 
 // Two errors are the same if they have the same meaning.
 [[nodiscard]] bool same(const wire::Result& got, const wire::Result& wanted);

@@ -106,6 +106,9 @@ class OtherCommand : public OracleCommand {
   Result exists() { return std::int64_t{act_.exists() ? 1 : 0}; }
   Result type() {
     const ObjectType type = act_.type();
+    if (type == ObjectType::json) {
+      return "ReJSON-RL";
+    }
     return std::string(type_name(type == ObjectType::hyperloglog ? ObjectType::string : type));
   }
 
@@ -265,6 +268,9 @@ std::optional<Result> act_as_redis(Act& act, const wire::Command& command) {
     return result;
   }
   if (auto result = act_on_list(act, command)) {
+    return result;
+  }
+  if (auto result = act_on_json(act, command)) {
     return result;
   }
   if (auto result = act_on_stream(act, command)) {

@@ -56,6 +56,7 @@ class OracleCommand {
 
 // nullopt: the command is for another type, or the oracle does not know it.
 [[nodiscard]] std::optional<wire::Result> act_on_list(Act& act, const wire::Command& command);
+[[nodiscard]] std::optional<wire::Result> act_on_json(Act& act, const wire::Command& command);
 [[nodiscard]] std::optional<wire::Result> act_on_stream(Act& act, const wire::Command& command);
 [[nodiscard]] std::optional<wire::Result> act_on_sorted_set(Act& act, const wire::Command& command);
 

@@ -519,6 +519,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_waiting(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_keys(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_conflicts(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_documents(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_expiry(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_clocks(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_busy_nodes(), std::back_inserter(list));

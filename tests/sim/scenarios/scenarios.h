@@ -33,6 +33,7 @@ struct ScenarioResult {
 void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_keys();
 [[nodiscard]] std::span<const Scenario> scenarios_of_conflicts();
+[[nodiscard]] std::span<const Scenario> scenarios_of_documents();
 [[nodiscard]] std::span<const Scenario> scenarios_of_expiry();
 [[nodiscard]] std::span<const Scenario> scenarios_of_clocks();
 [[nodiscard]] std::span<const Scenario> scenarios_of_busy_nodes();

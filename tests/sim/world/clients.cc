@@ -16,7 +16,7 @@ constexpr int max_tries = 6;
 ObjectType type_made_by(const wire::Command& command) {
   using wire::CommandCode;
   if (is_redis(command)) {
-    static constexpr std::array<std::pair<std::string_view, ObjectType>, 13> types{
+    static constexpr std::array<std::pair<std::string_view, ObjectType>, 14> types{
         {{"SET", ObjectType::string},
          {"INCRBY", ObjectType::string},
          {"SADD", ObjectType::set},
@@ -27,6 +27,7 @@ ObjectType type_made_by(const wire::Command& command) {
          {"ZINCRBY", ObjectType::sorted_set},
          {"LPUSH", ObjectType::list},
          {"RPUSH", ObjectType::list},
+         {"JSON.SET", ObjectType::json},
          {"PFADD", ObjectType::hyperloglog},
          {"PFMERGE", ObjectType::hyperloglog},
          {"XADD", ObjectType::stream}}};
@@ -67,7 +68,8 @@ Clients::Clients(Cluster& cluster, Random& random)
       pace_us_(random.between(120 * ms, 330 * ms)),
       commands_(random, {.large_values = random.chance(0.15),
                          .board = random.chance(0.12),
-                         .remove_wins = Random(Random(random).next()).chance(0.25)}) {}
+                         .remove_wins = Random(Random(random).next()).chance(0.25),
+                         .documents = pace_us_ % 4 == 0}) {}
 
 void Clients::begin() {
   for (std::size_t i = 0; i < sessions; ++i) {
@@ -99,7 +101,8 @@ void Clients::act(Session& session) {
   }
   const std::size_t node = random_.chance(0.3) ? random_.below(cluster_.size()) : session.home;
   wire::Request request;
-  random_.chance(0.35) ? act_as_redis(request) : act_natively(session, request);
+  random_.chance(commands_.has_documents() ? 0.55 : 0.35) ? act_as_redis(request)
+                                                          : act_natively(session, request);
   session.busy = true;
   attempt(session, node, std::move(request), 1);
 }
@@ -130,7 +133,10 @@ void Clients::act_as_redis(wire::Request& request) {
   const std::size_t commands = random_.chance(0.15) ? random_.between(2, 5) : 1;
   const bool second = random_.chance(0.08);
   for (std::size_t i = 0; i < commands; ++i) {
-    wire::Command command = random_.chance(0.35) ? commands_.door_read() : commands_.door_write();
+    wire::Command command = commands_.has_documents() && random_.chance(0.45)
+                                ? commands_.on_document()
+                            : random_.chance(0.35) ? commands_.door_read()
+                                                   : commands_.door_write();
     if (second) {
       command.db = 1;
       for (std::size_t key = keys_of_words(command.args); key > 0; --key) {

@@ -21,7 +21,9 @@ std::string CommandMix::key_for(ObjectType type) {
       ObjectType::hyperloglog, ObjectType::stream};
   for (;;) {
     const std::size_t i = random_.below(keys);
-    if (types[i % types.size()] == type || random_.chance(0.02)) {
+    const bool is_document = taste_.documents && (i == 1 || i == 3);
+    if ((is_document ? ObjectType::json : types[i % types.size()]) == type ||
+        random_.chance(0.02)) {
       return key(i);
     }
   }
@@ -350,6 +352,44 @@ Command CommandMix::set_bit() {
   return redis_command(Words{"SETBIT", random_.chance(0.9) ? key(keys - 1) : any_key(),
                              one_of({"6", "7", "7", "1023", "1024", "5000"}),
                              one_of({"0", "1", "1"})});
+}
+
+// Most objects have the same members, so that most paths exist.
+std::string CommandMix::json_value(int depth) {
+  const auto number = [&] { return std::to_string(random_.below(100)); };
+  if (depth == 0 || random_.chance(0.1)) {
+    return random_.chance(0.5) ? number() : '"' + word() + '"';
+  }
+  const std::string inner = json_value(depth - 1);
+  const std::string first = json_value(depth - 1);
+  const std::string counter = number();
+  return R"({"o":)" + inner + R"(,"n":)" + counter + R"(,"a":[)" + first + ",7]}";
+}
+
+Command CommandMix::on_document() {
+  const std::string key = key_for(ObjectType::json);
+  const std::string object = one_of({"", "", "", ".o", ".o", ".a[0]", ".a[-1]"});
+  const std::string value = json_value(static_cast<int>(random_.below(2)));
+  const std::string index = one_of({"0", "1", "-1"});
+  const std::uint64_t dice = random_.below(100);
+  if (dice < 14) {
+    return redis_command(Words{"JSON.SET", key, ".", json_value(2)});
+  }
+  if (dice < 32) {
+    return redis_command(
+        Words{"JSON.SET", key, object + one_of({".o", ".n", ".x", ".y", ".a[0]"}), value});
+  }
+  if (dice < 38) {
+    const std::string path = object + one_of({"", ".o", ".x", ".a[1]"});
+    return redis_command(Words{"JSON.DEL", key, path.empty() ? "." : path});
+  }
+  if (dice < 54) {
+    return redis_command(Words{"JSON.NUMINCRBY", key, object + ".n", one_of({"1", "5", "-3"})});
+  }
+  return redis_command(dice < 64   ? Words{"JSON.ARRAPPEND", key, object + ".a", value, "8"}
+                       : dice < 72 ? Words{"JSON.ARRINSERT", key, object + ".a", index, value}
+                       : dice < 78 ? Words{"JSON.ARRPOP", key, object + ".a", index}
+                                   : Words{"JSON.GET", key, object.empty() ? "." : object});
 }
 
 Command CommandMix::door_write() {

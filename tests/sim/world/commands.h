@@ -17,6 +17,7 @@ class CommandMix {
     bool large_values = false;
     bool board = false;        // a sorted set large enough for a score index
     bool remove_wins = false;  // native commands on sets and flags use the remove-wins types
+    bool documents = false;    // two keys are JSON documents
   };
   CommandMix(Random& random, Taste taste) : random_(random), taste_(taste) {}
 
@@ -27,6 +28,8 @@ class CommandMix {
   // -- the Redis door --
   [[nodiscard]] wire::Command door_write();
   [[nodiscard]] wire::Command door_read();
+  [[nodiscard]] bool has_documents() const { return taste_.documents; }
+  [[nodiscard]] wire::Command on_document();
 
   // At most 20 together with the board and the second database.
   static constexpr std::size_t keys = 15;
@@ -50,6 +53,7 @@ class CommandMix {
   [[nodiscard]] std::string score();
   [[nodiscard]] std::string lifetime_ms();
   [[nodiscard]] const char* one_of(std::initializer_list<const char*> words);
+  [[nodiscard]] std::string json_value(int depth);
   [[nodiscard]] wire::Command break_record();
   [[nodiscard]] wire::Command add_scores();
   [[nodiscard]] wire::Command set_with_options();

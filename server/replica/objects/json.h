@@ -1,0 +1,57 @@
+// The JSON document under a key, for the commands of all listeners (decision 0071).
+#pragma once
+
+#include <expected>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "crdt/json/editor.h"
+#include "crdt/json/reader.h"
+#include "server/replica/objects/object.h"
+
+namespace starling::replica {
+
+// The cells of a document as a transaction sees them. Keeps references to its arguments.
+// Runs on: main thread, within one step.
+class JsonCells final : public json::Cells {
+ public:
+  JsonCells(Transaction& transaction, const ObjectKey& key) : tx_(transaction), key_(key) {}
+  explicit JsonCells(const Object& object) : JsonCells(object.transaction(), object.key()) {}
+
+  [[nodiscard]] const DottedCell& read(std::string_view name) override {
+    tx_.step();
+    return tx_.dotted(key_, json::cell_name(name));
+  }
+  void walk(std::string_view prefix, const Visit& visit) override;
+  bool charge(std::size_t bytes) override { return tx_.charge(bytes); }
+  bool step(std::size_t steps) override { return tx_.step(steps); }
+
+  // An editor whose changes `write` takes. They stay in one entry, so no node sees half an edit.
+  [[nodiscard]] json::Editor editor(json::Reader& reader);
+  void write(const std::vector<json::Change>& changes);
+
+ private:
+  Transaction& tx_;
+  const ObjectKey& key_;
+};
+
+// Writes the edits of an existing document. After an error nothing is written.
+[[nodiscard]] std::expected<void, json::EditError> write_edits(Object& object,
+                                                               json::Editor& editor);
+
+enum class JsonWrite : std::uint8_t {
+  set,   // by a client: keeps the TTL of the key
+  copy,  // of a document that a node has held: it may exceed the size limit, as after a merge
+};
+// Replaces everything under the key by a document. After an error nothing is written.
+[[nodiscard]] std::expected<void, json::EditError> set_document(Object& object,
+                                                                const json::Value& value,
+                                                                JsonWrite write);
+// The same for the text of a copy. An error is a reason for people.
+[[nodiscard]] std::expected<void, std::string> restore_document(Object& object,
+                                                                std::string_view text);
+// The compact text of the document; empty if the key has none.
+[[nodiscard]] std::string document_text(const Object& object);
+
+}  // namespace starling::replica

@@ -1,0 +1,67 @@
+// Checks the cells of JSON documents (decision 0071).
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "crdt/json/cells.h"
+#include "tests/sim/checkers/checkers.h"
+
+namespace starling::sim {
+namespace {
+
+// Marks from the root, and so does not rely on the heads as the nodes do.
+class NoOrphans final : public Checker {
+ public:
+  NoOrphans() : Checker("0071", "finally a path leads to every cell of a document") {}
+
+  void finally(NodeHistory& node, const replica::View&) override {
+    checked();
+    const ReferenceState::Cells& cells = node.state.cells();
+    std::set<CellKey> reached;
+    for (const auto& [key, cell] : cells) {
+      if (key.cell.kind() == CellKind::json_root) {
+        mark(cells, key, reached);
+      }
+    }
+    for (const auto& [key, cell] : cells) {
+      if (key.cell.kind() == CellKind::json_node && !reached.contains(key)) {
+        complain(node.name + " keeps an orphan of \"" + std::string(key.object.key) + "\" from " +
+                 history().shown(std::get<DottedCell>(cell.value).winner()->dot));
+        return;
+      }
+    }
+  }
+
+ private:
+  static void mark(const ReferenceState::Cells& cells, const CellKey& key,
+                   std::set<CellKey>& reached) {
+    const std::string_view name = key.cell.subkey();
+    if (!reached.insert(key).second || json::section_of(name) != json::Section::child) {
+      return;
+    }
+    for (const Sibling& sibling : std::get<DottedCell>(cells.at(key).value).siblings()) {
+      const json::Stored value = json::decode_stored(sibling.bytes);
+      const std::string prefix =
+          json::is_container(json::kind_of(value.text))
+              ? json::name_in(value.id, json::Section::head).substr(0, json::id_bytes)
+              : json::sums_of(name, value.id);
+      for (auto below = cells.lower_bound({key.object, {CellKind::json_node, prefix}});
+           below != cells.end() && below->first.object == key.object &&
+           below->first.cell.subkey().starts_with(prefix);
+           ++below) {
+        mark(cells, below->first, reached);
+      }
+    }
+  }
+};
+
+}  // namespace
+
+Checkers checkers_of_documents() {
+  Checkers all;
+  all.push_back(std::make_unique<NoOrphans>());
+  return all;
+}
+
+}  // namespace starling::sim

@@ -1,0 +1,8 @@
+# JSON text and JSONPath.
+starling_library(starling_json
+  SOURCES
+    parse.cc
+    path.cc
+    pattern.cc
+    select.cc
+  DEPS starling_crdt lib::json lib::pegtl)

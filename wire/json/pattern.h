@@ -1,0 +1,28 @@
+// The regular expressions of filters: Perl's syntax, on bytes.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "crdt/json/reader.h"
+
+namespace starling::json {
+
+// A search backtracks, so it counts against the steps of a reader, to which it keeps a reference.
+// An invalid pattern matches nothing, as in Redis.
+class Pattern {
+ public:
+  Pattern(std::string_view text, Reader& reader);
+  Pattern(const Pattern&) = delete;
+  Pattern& operator=(const Pattern&) = delete;
+  ~Pattern();
+
+  [[nodiscard]] bool is_found_in(std::string_view subject) const;
+
+ private:
+  struct Compiled;
+  std::unique_ptr<Compiled> compiled_;
+  Reader& reader_;
+};
+
+}  // namespace starling::json
