@@ -184,7 +184,7 @@ class Judge:
         if name == "acl|log":
             return same_denials(one, other)
         if name == "acl|cat":  # Redis lists the commands of a category in the order of a hash table
-            return sorted(one) == sorted(word for word in other if not self.table.is_newer(word.decode()))
+            return sorted(one) == sorted(word for word in other if word != b"json" and not self.table.is_newer(word.decode()))
         if name == "acl|getuser":
             return without_order(one) == without_order(other)
         if shape == "random":

@@ -75,6 +75,9 @@ std::string bound(Choices& choices) {
 
 // Returns a key that all commands of the group use, and sometimes one of another group.
 std::string key(Choices& choices, resp::Group group) {
+  if (group == resp::Group::json && !choices.one_in(8)) {
+    return "z3";  // other commands meet the document as a key of the wrong type
+  }
   const auto family = static_cast<std::size_t>(group);
   constexpr std::size_t families = 9;  // string … geo
   const std::size_t of = family < families && !choices.one_in(4) ? family : choices.below(families);
@@ -108,6 +111,23 @@ std::string pattern(Choices& choices) {
   constexpr std::array<std::string_view, 8> pool{"*",     "s*",  "?1",       "[^s]*",
                                                  "[a-z]", "\\*", "*a*a*a*b", "h[0-9"};
   return choices.one_in(8) ? text(choices) : one_of(choices, pool);
+}
+
+std::string json_path(Choices& choices) {
+  constexpr std::array<std::string_view, 12> pool{"$",       ".",        "$.a",         ".a",
+                                                  "$..*",    "$..a",     "b.a",         "a[0]",
+                                                  "$.a[-1]", "$.a[0,0]", "$..[?(@>0)]", "$.*[::2]"};
+  return one_of(choices, pool);
+}
+
+std::string json_value(Choices& choices) {
+  constexpr std::array<std::string_view, 6> pool{R"({"a":[1,"s",{"a":[true]}],"b":{"a":0.5}})",
+                                                 R"({"a":null,"b":2})",
+                                                 "[[],3]",
+                                                 R"("s")",
+                                                 "true",
+                                                 "null"};
+  return choices.one_in(3) ? integer(choices) : one_of(choices, pool);
 }
 
 std::string any(Choices& choices) { return choices.one_in(3) ? integer(choices) : text(choices); }
@@ -221,6 +241,9 @@ class Syntax {
     }
     if (begins(name, "key") || name.ends_with("key") || name == "source" || name == "destination") {
       return key(choices_, group_);
+    }
+    if (group_ == resp::Group::json && (name == "path" || name == "value")) {
+      return name == "path" ? json_path(choices_) : json_value(choices_);
     }
     if (name == "numkeys") {
       keys_left_ = 1 + choices_.below(3);

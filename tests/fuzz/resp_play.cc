@@ -519,6 +519,8 @@ std::string key_picture(Auditor& auditor, const std::string& key) {
     value = sorted_set_picture(auditor, key);
   } else if (type == "stream") {
     value = stream_picture(auditor, key);
+  } else if (type == "ReJSON-RL") {
+    value = auditor.text({"JSON.GET", key});
   } else {
     auditor.agree(false, "a key that is listed has a type");
   }
