@@ -31,6 +31,7 @@ bool fits(const ObjectRecord& record) {
   switch (record.kind) {
     case RecordKind::string:
     case RecordKind::hyperloglog:
+    case RecordKind::json:
     case RecordKind::stream_state:
       return items.size() == 1;
     case RecordKind::flag:

@@ -29,6 +29,7 @@ enum class RecordKind : std::uint8_t {
                       // 'c' name, consumer as in a cell, …; 'p' ID, pending entry as in a cell, …
   rw_set = 12,        // elements
   dw_flag = 13,       // nothing: the flag is on
+  json = 14,          // the compact text
 };
 [[nodiscard]] ObjectType object_type(RecordKind kind);
 

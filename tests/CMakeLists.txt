@@ -308,7 +308,7 @@ set_tests_properties(usage_tables PROPERTIES LABELS tools)
 starling_test_target(usage_tables NEEDS kvctl)
 
 # The scenarios of tests/e2e, which run real processes.
-foreach(shim fault_shim stall_shim)
+foreach(shim fault_shim stall_shim json_module)
   add_library(${shim} MODULE e2e/support/${shim}.cc)
   set_target_properties(${shim} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   target_link_libraries(${shim} PRIVATE ${CMAKE_DL_LIBS})
@@ -319,7 +319,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   start_scenarios semantics_scenarios session_scenarios kvctl_scenarios cluster_scenarios expiry_scenarios away_scenarios
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios cache_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
-  current_command_scenarios daily_use_scenarios remove_wins_scenarios json_scenarios
+  current_command_scenarios daily_use_scenarios remove_wins_scenarios json_tool_scenarios json_scenarios
   bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   recovery_scenarios procedure_scenarios setup_procedure_scenarios
@@ -355,7 +355,8 @@ set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETU
 # Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.
 set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls e2e_shards e2e_strong_faults PROPERTIES RESOURCE_LOCK mounts)
 set_tests_properties(e2e_dataset PROPERTIES PROCESSORS 2 TIMEOUT 1800)
-starling_test_target(e2e_cluster e2e_doors e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls NEEDS kvd kvctl)
+starling_test_target(e2e_doors NEEDS kvd kvctl json_module)
+starling_test_target(e2e_cluster e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls NEEDS kvd kvctl)
 starling_test_target(e2e_faults e2e_faults_tls NEEDS kvd kvctl fault_shim)
 starling_test_target(e2e_shards e2e_strong e2e_strong_libraries NEEDS kvd kvctl)
 starling_test_target(e2e_strong_faults NEEDS kvd kvctl sim fault_shim)

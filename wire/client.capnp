@@ -106,6 +106,9 @@ struct CommandCode {
   const flagGet :UInt16 = 42;      # -> integer: 0 or 1
   const mvSet :UInt16 = 50;        # args[0] = value -> ok
   const mvGet :UInt16 = 51;        # -> list of concurrent values
+  # JSON documents as a whole. Paths are in the commands of Redis.
+  const jsonSet :UInt16 = 52;  # args[0] = JSON text -> ok
+  const jsonGet :UInt16 = 53;  # -> bytes: the compact text, or nil
   # Disable-wins flags.
   const dwFlagEnable :UInt16 = 43;   # -> ok
   const dwFlagDisable :UInt16 = 44;  # -> ok

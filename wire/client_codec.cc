@@ -372,6 +372,8 @@ bool is_known(CommandCode code) {
     STARLING_COMMAND(dw_flag_get, DW_FLAG_GET);
     STARLING_COMMAND(mv_set, MV_SET);
     STARLING_COMMAND(mv_get, MV_GET);
+    STARLING_COMMAND(json_set, JSON_SET);
+    STARLING_COMMAND(json_get, JSON_GET);
     STARLING_COMMAND(zset_add, ZSET_ADD);
     STARLING_COMMAND(list_push, LIST_PUSH);
     STARLING_COMMAND(stream_put, STREAM_PUT);

@@ -363,6 +363,9 @@ enum class CommandCode : std::uint16_t {
   dw_flag_enable = 43,   // -> ok
   dw_flag_disable = 44,  // -> ok
   dw_flag_get = 45,      // -> integer: 0 or 1
+  // JSON documents as a whole
+  json_set = 52,  // args[0] = JSON text -> ok
+  json_get = 53,  // -> bytes: the compact text | nil
   // sorted sets
   zset_add = 55,  // args = member, score as text, … -> integer: number of new members
   // lists
@@ -429,6 +432,7 @@ enum class CommandCode : std::uint16_t {
     case CommandCode::dw_flag_enable:
     case CommandCode::dw_flag_disable:
     case CommandCode::mv_set:
+    case CommandCode::json_set:
     case CommandCode::zset_add:
     case CommandCode::list_push:
     case CommandCode::stream_put:

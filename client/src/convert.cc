@@ -44,6 +44,8 @@ SAME(dw_flag_disable);
 SAME(dw_flag_get);
 SAME(mv_set);
 SAME(mv_get);
+SAME(json_set);
+SAME(json_get);
 SAME(zset_add);
 SAME(list_push);
 SAME(stream_put);

@@ -102,6 +102,9 @@ Result<std::int64_t> convert_reply<std::int64_t>(RedisReply reply) {
 
 template <>
 Result<bool> convert_reply<bool>(RedisReply reply) {
+  if (reply.is_nil() || reply.text() == "OK") {  // of a write with a condition
+    return !reply.is_nil();
+  }
   const auto number = take<std::int64_t>(reply);
   if (!number) {
     return std::unexpected(number.error());

@@ -219,6 +219,8 @@ TEST_CASE("a line of an export becomes the commands that bring it back") {
   CHECK(commands(R"({"key":"k","type":"hash","value":[["f",{"b64":"/w=="}]]})")[0].args ==
         Words{"f", "\xff"});
   CHECK(commands(R"({"key":"k","type":"flag","value":true})")[0].code == CommandCode::flag_enable);
+  CHECK(commands(R"({"key":"value","\u0076alue":{"z":"\"},","a":[{}]},"type":"json"})")[0].args ==
+        Words{R"({"z":"\"},","a":[{}]})"});
   CHECK(commands(R"({"key":"k","type":"mvreg","value":["a"]})")[0].args == Words{"a"});
   const auto siblings = parse_ndjson(R"({"key":"k","type":"mvreg","value":["a","b"]})", 0);
   CHECK(siblings->drops_siblings);

@@ -70,6 +70,36 @@ TEST_CASE("the handles of remove-wins sets and disable-wins flags send their own
                             dw_flag_enable, dw_flag_disable, dw_flag_get});
 }
 
+TEST_CASE("a JSON handle sends whole documents natively, and paths as commands of Redis") {
+  FakeServer server;
+  Client client(server.address());
+  const auto user = client.json("u");
+  CHECK(user.set("{}").has_value());
+  CHECK(user.get().value() == "value of u");
+  (void)user.get("$.a");
+  (void)user.set("$.a", "1");
+  (void)user.merge("$", "{}");
+  (void)user.remove("$.a");
+  (void)user.add("$.n", -2);
+  (void)user.append("$.l", "1", "2");
+
+  using Words = std::vector<std::string>;
+  std::vector<Words> sent;
+  for (const wire::Request& request : server.requests()) {
+    sent.push_back(request.commands.front().args);
+  }
+  CHECK(sent == std::vector<Words>{{"{}"},
+                                   {},
+                                   {"JSON.GET", "u", "$.a"},
+                                   {"JSON.SET", "u", "$.a", "1"},
+                                   {"JSON.MERGE", "u", "$", "{}"},
+                                   {"JSON.DEL", "u", "$.a"},
+                                   {"JSON.NUMINCRBY", "u", "$.n", "-2"},
+                                   {"JSON.ARRAPPEND", "u", "$.l", "1", "2"}});
+  CHECK(convert_reply<bool>({"OK"}) == true);
+  CHECK(convert_reply<bool>({}) == false);
+}
+
 TEST_CASE("a braced list of options makes a client, and so does an address") {
   FakeServer server;
   const std::string address = server.address();

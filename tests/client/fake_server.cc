@@ -168,10 +168,12 @@ wire::Response FakeServer::plain(const wire::Request& request) {
       case wire::CommandCode::dw_flag_enable:
       case wire::CommandCode::dw_flag_disable:
       case wire::CommandCode::mv_set:
+      case wire::CommandCode::json_set:
         response.results.emplace_back(wire::Ok{});
         break;
       case wire::CommandCode::get:
       case wire::CommandCode::hash_get:
+      case wire::CommandCode::json_get:
         response.results.emplace_back("value of " + command.key);
         break;
       case wire::CommandCode::type:

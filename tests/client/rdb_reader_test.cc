@@ -185,6 +185,24 @@ TEST_CASE("values of modules are read over and named, and function libraries are
   CHECK(kinds.at("value of the module vectorset").examples == Texts{"m"});
 }
 
+TEST_CASE("a value of RedisJSON is its text, unless its encoding is a tree") {
+  const auto document = [](const std::string& key, int version, const std::string& values) {
+    return bytes({7}) + text(key) +
+           bytes({0x81, 0x45, 0xE2, 0x52, 0x38, 0xDF, 0x91, 0x2C, version}) + values + bytes({0});
+  };
+  const Dump dump =
+      read(file(document("new", 3, bytes({5}) + text("[3]")) + document("tree", 0, bytes({2, 1})) +
+                document("indexed", 2, bytes({5}) + text("[2]") + bytes({2, 0}))));
+  REQUIRE(dump.error == "");
+  REQUIRE(dump.parts.size() == 2);
+  CHECK(dump.parts[0].type == RedisType::json);
+  CHECK(dump.parts[0].items == Texts{"[3]"});
+  CHECK(dump.parts[1].items == Texts{"[2]"});
+  CHECK(dump.summary.left_out.kinds().at("JSON document in version 0 of its encoding").examples ==
+        Texts{"tree"});
+  CHECK(read(file(document("k", 3, bytes({2, 1})))).error.contains("does not begin with its text"));
+}
+
 TEST_CASE("keys of slots that were on their way to the server are left out and named") {
   const std::string keys = bytes({0}) + text("b") + text("v") + bytes({0}) + text("k") + text("v");
   const std::string of_redis =

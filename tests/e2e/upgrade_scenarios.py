@@ -206,14 +206,14 @@ def scenario_types_of_level_6_after_upgrade(lab):
     if disk_format(a) >= 4:
         raise SkipAnywhere("the older version has format 4")
     b = new_node(lab, "b", NEW, a)
-    writes = [("rwset-add", "s", "x"), ("rwset-rem", "s", "y"), ("dwflag", "f", "on")]
+    writes = [("rwset-add", "s", "x"), ("rwset-rem", "s", "y"), ("dwflag", "f", "on"), ("json-set", "j", "[1]")]
     for write in writes:
         check_contains(b.fails(7, *write), "a has not said so: upgrade it", f"{write[0]} beside an old member")
     a.kill()
     start(a, NEW)
     eventually(lambda: all(b.kvctl(*write).returncode == 0 for write in writes), "the writes work after the upgrade")
     b.wait_converged()
-    check_equal([a.ok("get", "s"), a.ok("get", "f")], ["x", "on"], "the values at the upgraded member")
+    check_equal([a.ok("get", "s"), a.ok("get", "f"), a.ok("get", "j")], ["x", "on", "[1]"], "the values at the upgraded member")
     a.stop()
     a.program = OLD / "kvd"
     check_contains(a.refuses_to_start(1), "newer Starling", "the old kvd")

@@ -12,15 +12,17 @@
 
 namespace starling::rdb {
 
-enum class Type : std::uint8_t { string, list, set, hash, sorted_set, stream };
+enum class Type : std::uint8_t { string, list, set, hash, sorted_set, stream, json };
+// The name that RedisJSON and Valkey JSON give to their type.
+inline constexpr std::string_view json_type_name = "ReJSON-RL";
 
 // A large collection comes in several consecutive parts.
 struct Part {
   std::uint32_t db = 0;
   std::string key{};
   Type type = Type::string;
-  // The value; elements; field, value, …; member, score, …; or for each entry of a stream its ID,
-  // the number of words that follow, and field, value, …
+  // The value or the text of a document; elements; field, value, …; member, score, …; or for each
+  // entry of a stream its ID, the number of words that follow, and field, value, …
   std::vector<std::string> items{};
   bool first = true;  // the first part of the key, which replaces an older value
   std::optional<std::int64_t> expires_at_ms{};  // Unix time

@@ -115,8 +115,7 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
       stream(type);
       break;
     case module:
-      leave_out("value of the module " + name_of_module(in_.length()));
-      skip_module_values();
+      module_value();
       break;
     case module_of_preview:
       in_.fail(
@@ -144,6 +143,27 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
       break;
   }
   return passed_;
+}
+
+// In versions 2 and 3 of its encoding, a JSON document begins with its text. Version 0, of
+// RedisJSON 1, is a tree.
+void ValueReader::module_value() {
+  constexpr std::uint64_t kind_of_strings = 5;
+  const std::uint64_t id = in_.length();
+  const std::string name = name_of_module(id);
+  const std::uint64_t version = id & 0x3FF;
+  if (name != json_type_name) {
+    leave_out("value of the module " + name);
+  } else if (version != 2 && version != 3) {
+    leave_out("JSON document in version " + std::to_string(version) + " of its encoding");
+  } else if (in_.length() != kind_of_strings) {
+    in_.fail("a JSON document does not begin with its text");
+  } else {
+    begin(Type::json);
+    add(in_.string());
+  }
+  skip_module_values();
+  pass_on();
 }
 
 void ValueReader::skip_module_values() {

@@ -67,6 +67,7 @@ class ValueReader {
   void add_packed(const std::string& bytes, Unpack unpack);
   void packed(Type type, Unpack unpack);
   void nodes_of_list(bool has_forms);
+  void module_value();
   void skip_array();
   void stream(std::uint8_t type);
   void groups(std::uint8_t type);

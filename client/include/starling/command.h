@@ -50,6 +50,8 @@ enum class CommandCode : std::uint16_t {
   dw_flag_get = 45,
   mv_set = 50,
   mv_get = 51,
+  json_set = 52,
+  json_get = 53,
   zset_add = 55,
   list_push = 57,
   stream_put = 58,

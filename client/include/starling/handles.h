@@ -347,6 +347,48 @@ class MvRegisterHandle : public BasicHandle<Face, MvRegisterHandle> {
   auto values() const { return this->template call<std::vector<std::string>>(CommandCode::mv_get); }
 };
 
+// A JSON document. Concurrent edits of different paths are all kept. Values are JSON text, so any
+// JSON library can make and read them. A path is a JSONPath, such as "$.user.name".
+template <typename Face>
+class JsonHandle : public BasicHandle<Face, JsonHandle> {
+ public:
+  using BasicHandle<Face, JsonHandle>::BasicHandle;
+  // The whole document; nullopt if the key does not exist.
+  auto get() const {
+    return this->template call<std::optional<std::string>>(CommandCode::json_get);
+  }
+  // An array of all values that the path matches.
+  auto get(std::string_view path) const {
+    return this->template redis_read<std::optional<std::string>>("JSON.GET", this->key(), path);
+  }
+  // Creates or replaces the document. That wins over concurrent edits of the old one.
+  auto set(std::string document) const {
+    return this->template call<void>(CommandCode::json_set, {std::move(document)});
+  }
+  // False if the path matches nothing, and names no new member of an object either.
+  auto set(std::string_view path, std::string_view value) const {
+    return this->template redis<bool>("JSON.SET", this->key(), path, value);
+  }
+  // Applies a merge patch (RFC 7396).
+  auto merge(std::string_view path, std::string_view patch) const {
+    return this->template redis<void>("JSON.MERGE", this->key(), path, patch);
+  }
+  // Returns the number of removed values.
+  auto remove(std::string_view path) const {
+    return this->template redis<std::int64_t>("JSON.DEL", this->key(), path);
+  }
+  // Concurrent increments all count. Returns an array of the sums as this node sees them.
+  auto add(std::string_view path, std::int64_t delta) const {
+    return this->template redis<std::optional<std::string>>("JSON.NUMINCRBY", this->key(), path,
+                                                            std::to_string(delta));
+  }
+  // Appends to each array that the path matches. Returns a list of their new lengths.
+  template <Text... Values>
+  auto append(std::string_view path, const Values&... values) const {
+    return this->template redis<RedisReply>("JSON.ARRAPPEND", this->key(), path, values...);
+  }
+};
+
 // The functions that Client, AsyncClient and Batch have in common.
 template <typename Face>
 class Verbs {
@@ -378,6 +420,9 @@ class Verbs {
 
   auto sorted_set(std::string key, std::uint8_t db = 0) {
     return SortedSetHandle<Face>(self(), std::move(key), db);
+  }
+  auto json(std::string key, std::uint8_t db = 0) {
+    return JsonHandle<Face>(self(), std::move(key), db);
   }
   auto list(std::string key, std::uint8_t db = 0) {
     return ListHandle<Face>(self(), std::move(key), db);

@@ -137,6 +137,9 @@ struct CommandSpec {
   bool takes_all = false;           // options behind its name are arguments, too
   bool takes_options_once = false;  // otherwise the last value of an option counts
   Scope scope = Scope::fixed;
+
+  // Its VALUE is optional only because --file may give it.
+  [[nodiscard]] bool needs_value() const { return name == "set" || name == "json-set"; }
 };
 
 }  // namespace starling::cli

@@ -69,7 +69,8 @@ std::vector<CommandSpec> bulk_commands() {
                   "of [field, value]), flag and dwflag (true or false), zset (array of [member, "
                   "score]), list "
                   "(array; added at its end), stream (array of [ID, [field, value, ...]]), mvreg "
-                  "(array). Stops at the first line that is wrong and names it; what came before "
+                  "(array), json (the document). Stops at the first line that is wrong and names "
+                  "it; what came before "
                   "stays. With --session a batch that holds a wrong line is not loaded at all, so "
                   "that running the fixed file again counts every line once.",
        .examples = "kvctl import --from-redis 127.0.0.1:6379 --follow\n"

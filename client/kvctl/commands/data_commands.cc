@@ -91,8 +91,8 @@ std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::
     if (const auto why = check_arguments(*command, *words)) {
       return wrong(fmt::format("{}: {}", command->name, *why));
     }
-    if (command->name == "set" && words->size() != 2) {
-      return wrong("set: VALUE is missing");
+    if (command->needs_value() && words->size() != 2) {
+      return wrong(fmt::format("{}: VALUE is missing", command->name));
     }
     auto commands = command->build(*words, db);
     if (!commands) {
@@ -161,7 +161,7 @@ std::optional<int> get_other_type(Session& session, const std::string& key) {
   for (const auto& [name, command] :
        {std::pair{"set", "set-members"}, std::pair{"hash", "hgetall"}, std::pair{"flag", "flag"},
         std::pair{"mvreg", "mv"}, std::pair{"rwset", "rwset-members"},
-        std::pair{"dwflag", "dwflag"}}) {
+        std::pair{"dwflag", "dwflag"}, std::pair{"json", "json-get"}}) {
     if (*type == name) {
       return run_data_command(session, {find_command(command), {key}, {}});
     }

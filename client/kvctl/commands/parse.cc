@@ -442,9 +442,10 @@ std::expected<Parsed, std::string> parse(std::vector<std::string> args,
   if (auto wrong = check_arguments(*command, parsed.call.args)) {
     return std::unexpected(std::string(command->name) + ": " + *wrong);
   }
-  if (command->name == "set" && parsed.call.args.size() + (value_from_file ? 1 : 0) != 2) {
-    return std::unexpected(value_from_file ? "set: give a VALUE or a --file, not both"
-                                           : "set: VALUE is missing");
+  if (command->needs_value() && parsed.call.args.size() + (value_from_file ? 1 : 0) != 2) {
+    return std::unexpected(
+        std::string(command->name) +
+        (value_from_file ? ": give a VALUE or a --file, not both" : ": VALUE is missing"));
   }
   return parsed;
 }

@@ -127,6 +127,12 @@ Commands build_dwflag(const Args& a, std::uint8_t db) {
   using enum CommandCode;
   return flag_command(a, db, dw_flag_get, dw_flag_enable, dw_flag_disable);
 }
+Commands build_json_get(const Args& a, std::uint8_t db) {
+  return one(CommandCode::json_get, db, a[0]);
+}
+Commands build_json_set(const Args& a, std::uint8_t db) {
+  return one(CommandCode::json_set, db, a[0], {a[1]});
+}
 Commands build_mv(const Args& a, std::uint8_t db) {
   return a.size() < 2 ? one(CommandCode::mv_get, db, a[0])
                       : one(CommandCode::mv_set, db, a[0], {a[1]});

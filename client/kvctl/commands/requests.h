@@ -38,6 +38,8 @@ Commands build_hincr(const Args& args, std::uint8_t db);
 Commands build_hash_size(const Args& args, std::uint8_t db);
 Commands build_flag(const Args& args, std::uint8_t db);
 Commands build_dwflag(const Args& args, std::uint8_t db);
+Commands build_json_get(const Args& args, std::uint8_t db);
+Commands build_json_set(const Args& args, std::uint8_t db);
 Commands build_mv(const Args& args, std::uint8_t db);
 
 }  // namespace starling::cli

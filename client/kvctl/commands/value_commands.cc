@@ -65,7 +65,7 @@ std::vector<CommandSpec> value_commands() {
        .positionals = {key},
        .options = {},
        .details = "string (counters too), set, hash, zset, list, stream, hyperloglog, flag, mvreg, "
-                  "rwset, dwflag or none. Exit code 3 for none.",
+                  "rwset, dwflag, json or none. Exit code 3 for none.",
        .examples = "kvctl type visits",
        .build = build_type,
        .show = Show::type},
@@ -257,6 +257,29 @@ std::vector<CommandSpec> value_commands() {
        .examples = "kvctl hash-size user:1",
        .build = build_hash_size,
        .show = Show::number},
+
+      // ---- JSON documents
+      {.name = "json-set",
+       .group = "JSON documents",
+       .summary = "create or replace a document",
+       .positionals = {key, {.name = "VALUE", .optional = true}},
+       .options = {{"-f,--file", "FILE",
+                    "take the document from FILE, or from standard input with -"}},
+       .details = "To change a part of it, use `kvctl redis JSON.SET KEY PATH VALUE` and its "
+                  "relatives. Concurrent changes of different paths are all kept.",
+       .examples = "kvctl json-set user:7 '{\"name\":\"Ada\",\"tags\":[]}'\n"
+                   "kvctl json-set settings -f settings.json",
+       .build = build_json_set,
+       .show = Show::done},
+      {.name = "json-get",
+       .group = "JSON documents",
+       .summary = "print a document; exit code 3 if there is none",
+       .positionals = {key},
+       .options = {},
+       .details = "Prints compact text on one line. `kvctl redis JSON.GET KEY PATH` reads a part.",
+       .examples = "kvctl json-get user:7",
+       .build = build_json_get,
+       .show = Show::value},
 
       // ---- flags and registers
       {.name = "flag",

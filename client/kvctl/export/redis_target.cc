@@ -20,6 +20,7 @@ using migration::RedisReply;
 using namespace std::chrono_literals;
 
 constexpr std::string_view expire_field = "HPEXPIREAT";
+constexpr std::string_view set_document = "JSON.SET";
 
 std::string_view redis_command(CommandCode code) {
   switch (code) {
@@ -36,6 +37,8 @@ std::string_view redis_command(CommandCode code) {
       return "RPUSH";
     case CommandCode::stream_put:
       return "XADD";
+    case CommandCode::json_set:
+      return set_document;
     default:
       return {};
   }
@@ -109,6 +112,7 @@ RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
   }
   (*redis)->ask(words);
   command.sets_field_deadline = words.front() == expire_field;
+  command.sets_document = words.front() == set_document;
   open_.push_back(std::move(command));
   return {};
 }
@@ -224,6 +228,9 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
       continue;
     }
     std::vector<std::string_view> words{verb, command.key};
+    if (command.code == CommandCode::json_set) {
+      words.emplace_back("$");
+    }
     if (command.code == CommandCode::zset_add) {  // ZADD takes the score before the member
       for (std::size_t i = 0; i + 1 < command.args.size(); i += 2) {
         words.insert(words.end(), {command.args[i + 1], command.args[i]});
@@ -289,6 +296,11 @@ RedisTarget::Done RedisTarget::check(const Open& command, const RedisReply& repl
   }
   if (command.is_of_group) {
     left_out_.note("part of the consumer groups of a stream: " + reply.text, command.key);
+    return {};
+  }
+  if (command.sets_document && reply.is_error("ERR unknown command")) {
+    left_out_.note("JSON document, which that Redis does not know", command.key);
+    --keys_;
     return {};
   }
   if (command.sets_field_deadline && reply.is_error("ERR unknown command")) {

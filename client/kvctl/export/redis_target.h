@@ -53,6 +53,7 @@ class RedisTarget {
     std::uint8_t db = 0;
     bool claims = false;  // XCLAIM
     bool sets_field_deadline = false;
+    bool sets_document = false;
     bool is_of_group = false;  // of the consumers of a stream
   };
   explicit RedisTarget(migration::RedisConnection redis) : redis_(std::move(redis)) {}

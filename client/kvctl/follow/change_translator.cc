@@ -31,7 +31,8 @@ std::string absent_key(const std::string& key, const Selection& selection) {
 
 // The name of a change whose result only the source can tell. Empty for other changes.
 std::string name_if_opaque(const std::vector<std::string>& args) {
-  if (migration::is_word(args.front(), "LMOVEM", "KEYDB.HRENAME", "KEYDB.MVCCRESTORE")) {
+  if (migration::is_word(args.front(), "LMOVEM", "JSON.NUMPOWBY", "KEYDB.HRENAME",
+                         "KEYDB.MVCCRESTORE")) {
     return args.front();
   }
   const bool has_polygon = args.front() == "GEOSEARCHSTORE" && args.size() > 3 &&

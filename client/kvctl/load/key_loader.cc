@@ -46,6 +46,8 @@ CommandCode code_for(RedisType type) {
       return CommandCode::hash_set;
     case RedisType::stream:
       return CommandCode::stream_put;
+    case RedisType::json:
+      return CommandCode::json_set;
     case RedisType::sorted_set:
       break;
   }

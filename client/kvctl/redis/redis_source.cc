@@ -44,12 +44,14 @@ struct KnownType {
   RedisType type;
   std::string_view command;  // reads a page of the value
 };
-constexpr std::array<KnownType, 6> known_types{{{"string", RedisType::string, "GET"},
-                                                {"list", RedisType::list, "LRANGE"},
-                                                {"set", RedisType::set, "SSCAN"},
-                                                {"hash", RedisType::hash, "HSCAN"},
-                                                {"zset", RedisType::sorted_set, "ZSCAN"},
-                                                {"stream", RedisType::stream, "XRANGE"}}};
+constexpr std::array<KnownType, 7> known_types{
+    {{"string", RedisType::string, "GET"},
+     {"list", RedisType::list, "LRANGE"},
+     {"set", RedisType::set, "SSCAN"},
+     {"hash", RedisType::hash, "HSCAN"},
+     {"zset", RedisType::sorted_set, "ZSCAN"},
+     {"stream", RedisType::stream, "XRANGE"},
+     {rdb::json_type_name, RedisType::json, "JSON.GET"}}};
 
 const KnownType* known(std::string_view type) {
   const auto* const found = std::ranges::find(known_types, type, &KnownType::name);
@@ -309,7 +311,7 @@ RedisSource::Done RedisSource::pages(std::span<Key*> keys) {
 void RedisSource::ask_value(const Key& key) {
   const std::string_view command = known(key.type)->command;
   const std::string count = std::to_string(page_items);
-  if (key.type == "string") {
+  if (key.type == "string" || key.type == rdb::json_type_name) {
     ask({command, key.name});
   } else if (key.type == "list") {
     ask({command, key.name, "0", std::to_string(page_items - 1)});

@@ -211,6 +211,9 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
       return add_text(bitmap_text(rows));
     case ObjectType::hyperloglog:  // exported as the string that it is in Redis
       return add_text(registers(rows));
+    case ObjectType::json:
+      return lines.push_back(
+          object_line(object, type, left, [&](JsonWriter& json) { json.raw(json_text(rows)); }));
     case ObjectType::flag:
     case ObjectType::dw_flag:
       return lines.push_back(
@@ -232,7 +235,6 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
           entries_of(rows), [](const Entry& entry) { return entry.fields.size(); },
           [](JsonWriter& json, const Entry& entry) { write_entry(json, entry.id, entry.fields); });
     case ObjectType::none:
-    case ObjectType::json:
       return;
   }
 }

@@ -72,6 +72,9 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
     case ObjectType::hyperloglog:
       items.push_back(registers(cells));
       break;
+    case ObjectType::json:
+      items.push_back(json_text(cells));
+      break;
     case ObjectType::mv_register:
       items = mv_values(std::get<DottedCell>(cells.front().value));
       break;
@@ -111,7 +114,6 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
     case ObjectType::flag:
     case ObjectType::dw_flag:
     case ObjectType::none:
-    case ObjectType::json:
       break;
   }
   return items;

@@ -12,12 +12,14 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/restore.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
+#include "wire/json/parse.h"
 
 namespace starling::replica {
 namespace {
@@ -90,6 +92,10 @@ Needs needs_of(CommandCode code) {
       return {.type = ObjectType::mv_register};
     case CommandCode::mv_set:
       return {.type = ObjectType::mv_register, .args = 1};
+    case CommandCode::json_get:
+      return {.type = ObjectType::json};
+    case CommandCode::json_set:
+      return {.type = ObjectType::json, .args = 1};
     case CommandCode::zset_add:
       return {.type = ObjectType::sorted_set, .args = 2, .pairs = true};
     case CommandCode::list_push:
@@ -123,6 +129,9 @@ std::optional<Error> check_limits(const Command& command, const CommandLimits& l
   if (command.key.size() > max_key_size) {
     return Error{ErrorCode::too_large, "the key has " + std::to_string(command.key.size()) +
                                            " bytes; the limit is " + std::to_string(max_key_size)};
+  }
+  if (command.code == CommandCode::json_set) {
+    return std::nullopt;  // documents have their own limit, and an export may exceed --max-value
   }
   const bool values = command.code == CommandCode::set || command.code == CommandCode::mv_set ||
                       command.code == CommandCode::list_push ||
@@ -226,6 +235,10 @@ class Execution {
         return mv_set();
       case CommandCode::mv_get:
         return mv_get();
+      case CommandCode::json_set:
+        return json_set();
+      case CommandCode::json_get:
+        return object_.exists() ? Result(document_text(object_)) : Result(Nil{});
       case CommandCode::expire:
         return expire();
       case CommandCode::restore:
@@ -450,6 +463,16 @@ class Execution {
   Result mv_get() {
     return object_.exists() ? mv_values(tx_.dotted(object_.cell(CellKind::mv_register)))
                             : std::vector<std::string>();
+  }
+
+  Result json_set() {
+    const auto value =
+        json::parse(command_.args[0], [&](std::size_t bytes) { return tx_.charge(bytes); });
+    if (!value) {
+      return bad_request("the document is not valid: " + value.error());
+    }
+    const auto set = set_document(object_, *value, JsonWrite::set);
+    return set ? Result(Ok{}) : Error{ErrorCode::too_large, json::message(set.error())};
   }
 
   Result expire() {

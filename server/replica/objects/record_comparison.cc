@@ -10,6 +10,7 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/set_elements.h"
@@ -78,6 +79,9 @@ class RecordComparer {
         break;
       case RecordKind::hyperloglog:
         count(true, HyperLogLog::from_redis_string(items_[0]) == read_hyperloglog(object_));
+        break;
+      case RecordKind::json:
+        count(true, document_text(object_) == items_[0]);
         break;
       case RecordKind::set:
         for (const std::string_view element : items_) {

@@ -20,6 +20,7 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/record_comparison.h"
 #include "server/replica/objects/remove_wins.h"
@@ -96,6 +97,7 @@ class Restore {
       case RecordKind::flag:
       case RecordKind::mv_register:
       case RecordKind::hyperloglog:
+      case RecordKind::json:
         break;
     }
     if (!existed_ && writes_) {
@@ -114,6 +116,10 @@ class Restore {
     } else if (record_.kind == RecordKind::mv_register) {
       object_.create(type_);
       tx_.assign(object_.cell(CellKind::mv_register), items_.back());
+    } else if (record_.kind == RecordKind::json) {
+      if (const auto restored = restore_document(object_, items_[0]); !restored) {
+        tx_.fail({StoreError::Code::refused, "the document is not valid: " + restored.error()});
+      }
     } else if (const auto registers = HyperLogLog::from_redis_string(items_[0])) {
       join_hyperloglog(object_, *registers);
     }
@@ -375,7 +381,8 @@ wire::Result restore_record(Object& object, const wire::Command& command,
     const bool is_entry = record->kind == RecordKind::stream && i % 2 == 1;
     const std::size_t bytes = is_entry ? stream_value_bytes(item) : item.size();
     // The name of a consumer has one byte in front.
-    const bool may_be_longer = !is_value_item(*record, i) && bytes <= limits.max_subkey_bytes + 1;
+    const bool may_be_longer = record->kind == RecordKind::json ||  // it has grown by edits
+                               (!is_value_item(*record, i) && bytes <= limits.max_subkey_bytes + 1);
     if (bytes > limits.max_value_bytes && !may_be_longer) {
       return value_too_large(bytes, limits);
     }

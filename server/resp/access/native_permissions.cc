@@ -80,6 +80,10 @@ NeededPermission permission_for(CommandCode code) {
       return {"hincrby"};
     case CommandCode::hash_size:
       return {"hlen"};
+    case CommandCode::json_set:
+      return {"json.set"};
+    case CommandCode::json_get:
+      return {"json.get"};
     case CommandCode::zset_add:
       return {"zadd"};
     case CommandCode::list_push:

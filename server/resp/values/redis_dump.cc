@@ -128,6 +128,11 @@ std::optional<std::string> in_own_form(const rdb::Part& part) {
       std::ranges::for_each(part.items, [&](const std::string& item) { dump.add(item); });
       return dump.finish();
     }
+    case rdb::Type::json: {
+      DumpWriter dump(ObjectType::json);
+      dump.add(part.items.front());
+      return dump.finish();
+    }
     case rdb::Type::set:
       return elements(part, ObjectType::set, 1);
     case rdb::Type::hash:

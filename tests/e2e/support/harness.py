@@ -377,7 +377,7 @@ def read_ndjson(lines):
         elif type_ == "hash":
             pairs = value.items() if isinstance(value, dict) else value
             value = {**objects.get(key, (type_, {}))[1], **{plain(f): plain(v) for f, v in pairs}}
-        else:
+        elif type_ != "json":
             value = sorted(map(plain, value)) if isinstance(value, list) else plain(value)
         objects[key] = (type_, value)
     return objects

@@ -85,6 +85,10 @@ const char* name_of(wire::CommandCode code) {
       return "mv-set";
     case mv_get:
       return "mv-get";
+    case json_set:
+      return "json-set";
+    case json_get:
+      return "json-get";
     case expire:
       return "expire";
     case zset_add:

@@ -71,7 +71,7 @@ std::optional<wire::Result> act_on_remove_wins(Act& act, wire::CommandCode code,
     return wire::Error{wire::ErrorCode::wrong_type, {}};
   }
   const std::vector<std::string> nameless(1);
-  const std::vector<std::string> members = act.object().unmasked(wanted);
+  std::vector<std::string> members = act.object().unmasked(wanted);
   switch (code) {
     case rw_set_add:
       return act.add_unless_removed(wanted, args);

@@ -168,7 +168,36 @@ std::vector<Command> commands_for_last_id(const Command& base, const std::string
           {.code = CommandCode::redis, .db = base.db, .key = {}, .args = {"XDEL", base.key, id}}};
 }
 
-ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, Command base) {
+// The text of the member "value" in a valid object. The parsed value would not do for a document,
+// because the library sorts its members.
+std::string_view text_of_value(std::string_view object) {
+  int depth = 0;
+  std::size_t begin = object.find('{') + 1;  // of the present name or value
+  bool is_value = false;
+  for (std::size_t i = 0; i < object.size(); ++i) {
+    const char letter = object[i];
+    if (letter == '"') {
+      for (++i; object[i] != '"'; ++i) {
+        i += object[i] == '\\' ? 1 : 0;
+      }
+    } else if (depth == 1 && (letter == ':' || letter == ',' || letter == '}')) {
+      const std::string_view text = object.substr(begin, i - begin);
+      if (is_value) {
+        return text;
+      }
+      is_value = letter == ':' && Document::parse(text, nullptr, false) == "value";
+      begin = i + 1;
+    } else if (letter == '{' || letter == '[') {
+      ++depth;
+    } else if (letter == '}' || letter == ']') {
+      --depth;
+    }
+  }
+  return {};
+}
+
+ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
+                                  std::string_view whole_line, Command base) {
   ImportLine line;
   const auto with_args = [&](CommandCode code,
                              ParsedAs<std::vector<std::string>> args) -> ParsedAs<ImportLine> {
@@ -230,6 +259,9 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
     line.commands.push_back(std::move(base));
     return line;
   }
+  if (type == "json") {
+    return with_args(CommandCode::json_set, single(std::string(text_of_value(whole_line))));
+  }
   if (type == "mvreg") {
     auto values = list(value, "mvreg");
     if (values && values->size() > 1) {
@@ -240,7 +272,7 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
   }
   return std::unexpected(fmt::format(
       "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag, "
-      "mvreg, rwset and dwflag",
+      "mvreg, rwset, dwflag and json",
       type));
 }
 
@@ -333,7 +365,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   const Command head = base;
   auto parsed = commands_for(document["type"].get_ref<const std::string&>(), document["value"],
-                             std::move(base));
+                             line, std::move(base));
   const auto ttl = document.find("ttl_ms");
   if (parsed && ttl != document.end() && !ttl->is_null()) {
     constexpr std::uint64_t most =

@@ -48,15 +48,16 @@ struct KeyPlaces {
   std::ptrdiff_t last;
   std::size_t step = 1;
 };
-constexpr std::array<KeyPlaces, 24> key_places{
-    {{"DEL", 1, -1},        {"UNLINK", 1, -1},      {"MSET", 1, -1, 2},
-     {"MSETNX", 1, -1, 2},  {"RENAME", 1, 2},       {"RENAMENX", 1, 2},
-     {"RPOPLPUSH", 1, 2},   {"LMOVE", 1, 2},        {"SMOVE", 1, 2},
-     {"COPY", 1, 2},        {"SINTERSTORE", 1, -1}, {"SUNIONSTORE", 1, -1},
-     {"SDIFFSTORE", 1, -1}, {"PFMERGE", 1, -1},     {"PFCOUNT", 1, -1},
-     {"BITOP", 2, -1},      {"ZRANGESTORE", 1, 2},  {"GEOSEARCHSTORE", 1, 2},
-     {"XGROUP", 2, 2},      {"ZUNIONSTORE", 1, 1},  {"ZINTERSTORE", 1, 1},
-     {"ZDIFFSTORE", 1, 1},  {"MSETEX", 2, -1, 2},   {"LMOVEM", 1, 2}}};
+constexpr std::array<KeyPlaces, 25> key_places{
+    {{"DEL", 1, -1},         {"UNLINK", 1, -1},      {"MSET", 1, -1, 2},
+     {"MSETNX", 1, -1, 2},   {"RENAME", 1, 2},       {"RENAMENX", 1, 2},
+     {"RPOPLPUSH", 1, 2},    {"LMOVE", 1, 2},        {"SMOVE", 1, 2},
+     {"COPY", 1, 2},         {"SINTERSTORE", 1, -1}, {"SUNIONSTORE", 1, -1},
+     {"SDIFFSTORE", 1, -1},  {"PFMERGE", 1, -1},     {"PFCOUNT", 1, -1},
+     {"BITOP", 2, -1},       {"ZRANGESTORE", 1, 2},  {"GEOSEARCHSTORE", 1, 2},
+     {"XGROUP", 2, 2},       {"ZUNIONSTORE", 1, 1},  {"ZINTERSTORE", 1, 1},
+     {"ZDIFFSTORE", 1, 1},   {"MSETEX", 2, -1, 2},   {"LMOVEM", 1, 2},
+     {"JSON.MSET", 1, -1, 3}}};
 
 // The other commands that a server passes on, in the forms of `plain_changes`.
 constexpr std::string_view commands_with_leading_key =
@@ -65,7 +66,9 @@ constexpr std::string_view commands_with_leading_key =
     " HPEXPIREAT HSET HSETEX INCR INCRBY INCRBYFLOAT LINSERT LPOP LPUSH LPUSHX LREM LSET LTRIM MOVE"
     " PERSIST PEXPIRE PEXPIREAT PFADD PSETEX RESTORE RESTORE-ASKING RPOP RPUSH RPUSHX SADD SET"
     " SETBIT SETEX SETRANGE SORT SPOP SREM XACK XACKDEL XADD XCLAIM XDEL XDELEX XNACK XSETID XTRIM"
-    " ZADD ZINCRBY ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE ";
+    " ZADD ZINCRBY ZPOPMAX ZPOPMIN ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK ZREMRANGEBYSCORE"
+    " JSON.ARRAPPEND JSON.ARRINSERT JSON.ARRPOP JSON.ARRTRIM JSON.CLEAR JSON.DEL JSON.FORGET"
+    " JSON.MERGE JSON.NUMINCRBY JSON.NUMMULTBY JSON.NUMPOWBY JSON.SET JSON.STRAPPEND JSON.TOGGLE ";
 
 // The kinds of use of the first key of a command and of the other ones.
 struct KnownUses {

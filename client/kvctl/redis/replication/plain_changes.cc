@@ -56,6 +56,16 @@ PlainChanges sets_of_msetex(Args words) {
   return plain;
 }
 
+// JSON.MSET key path value …: the keys may be in different shards, or not all selected.
+PlainChanges sets_of_documents(Args words) {
+  PlainChanges plain;
+  for (std::size_t i = 1; i < words.size(); i += 3) {
+    plain.changes.push_back({"JSON.SET"});
+    move_words(std::span(words).subspan(i, 3), plain.changes.back());
+  }
+  return plain;
+}
+
 // Redis 8.4 and later take options behind the fields, too. `each`: the words of one field.
 Args with_fields_last(Args words, std::size_t each) {
   const auto fields = std::find_if(words.begin() + 2, words.end(),
@@ -125,6 +135,8 @@ std::string_view command_that_fills(RedisType type) {
       return "HSET";
     case RedisType::stream:
       return "XADD";
+    case RedisType::json:
+      return "JSON.SET";
     case RedisType::sorted_set:
       break;
   }
@@ -150,6 +162,9 @@ PlainChanges plain_changes(Args words) {
   }
   if (command == "MSETEX") {
     return sets_of_msetex(std::move(words));
+  }
+  if (command == "JSON.MSET" && words.size() % 3 == 1) {
+    return sets_of_documents(std::move(words));
   }
   if (command == "HSETEX") {
     return one_change(hsetex_without_conditions(std::move(words)));
@@ -200,7 +215,8 @@ std::string_view foreign_kind_of_change(std::string_view command) {
   if (command == "VADD" || command == "VREM" || command == "VSETATTR") {
     return "change of a value of the type vectorset";
   }
-  return command.contains('.') ? "change of a value of a module" : std::string_view();
+  return command.contains('.') && !command.starts_with("JSON.") ? "change of a value of a module"
+                                                                : std::string_view();
 }
 
 std::vector<Args> commands_of_part(RedisPart part) {
@@ -217,6 +233,9 @@ std::vector<Args> commands_of_part(RedisPart part) {
       std::swap(part.items[i], part.items[i + 1]);  // ZADD takes the score first
     }
     commands.push_back({std::string(command_that_fills(part.type)), part.key});
+    if (part.type == RedisType::json) {
+      commands.back().emplace_back("$");
+    }
     move_words(part.items, commands.back());
   }
   std::ranges::move(deadlines, std::back_inserter(commands));
