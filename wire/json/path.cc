@@ -163,7 +163,7 @@ void on_filter(PathBuilder& path, Text /*text*/) { path.add(path.take_operand())
 bool on_literal(PathBuilder& path, Text text) {
   auto value = parse(text);
   if (value) {
-    path.open.back().operands.push_back({Op::literal, std::move(value->text)});
+    path.open.back().operands.push_back({Op::literal, std::move(value->text), {}});
   }
   return value.has_value();
 }
@@ -174,12 +174,12 @@ bool on_string_literal(PathBuilder& path, Text quoted) {
 // Each level of parentheses opens an `any` and an `all`.
 template <Op op>
 bool on_begin(PathBuilder& path, Text /*text*/) {
-  path.open.push_back({op});
+  path.open.push_back({op, {}, {}});
   return path.open.size() <= 2 * max_filter_depth + 3;
 }
 template <Op op>
 void on_comparator(PathBuilder& path, Text /*text*/) {
-  Expression comparison{op};
+  Expression comparison{op, {}, {}};
   comparison.operands.push_back(path.take_operand());
   path.open.push_back(std::move(comparison));
 }

@@ -36,8 +36,8 @@ struct Expression {
     matches,  // =~
   };
   Op op = Op::any;
-  std::string text{};  // as in Value
-  std::vector<Segment> segments{};
+  std::string text{};             // as in Value
+  std::vector<Segment> segments;  // no initializer, because the type is incomplete here
   std::vector<Expression> operands{};
 };
 
