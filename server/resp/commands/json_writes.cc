@@ -108,8 +108,10 @@ void json_set(Call& call) {
   for (std::size_t i = 4; i < call.size(); ++i) {
     if (mode == JsonSetMode::always && (is_word(call[i], "NX") || is_word(call[i], "XX"))) {
       mode = is_word(call[i], "NX") ? JsonSetMode::if_missing : JsonSetMode::if_present;
-    } else if (!is_word(call[i], "FORMAT") || ++i == call.size() ||
-               !(is_word(call[i], "JSON") || is_word(call[i], "STRING"))) {
+    } else if (is_word(call[i], "FORMAT") && i + 1 < call.size() &&
+               (is_word(call[i + 1], "JSON") || is_word(call[i + 1], "STRING"))) {
+      ++i;
+    } else {
       call.syntax_error();
       return;
     }
