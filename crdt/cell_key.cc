@@ -14,15 +14,21 @@ bool is_known_kind(std::uint8_t kind) {
     case CellKind::header:
     case CellKind::deadline:
     case CellKind::field_deadline:
+    case CellKind::rw_removal:
+    case CellKind::dw_disable:
     case CellKind::string_register:
     case CellKind::string_totals:
     case CellKind::hyperloglog_root:
     case CellKind::hyperloglog_chunk:
     case CellKind::bitmap_root:
     case CellKind::bitmap_chunk:
+    case CellKind::json_root:
+    case CellKind::json_node:
     case CellKind::mv_register:
     case CellKind::flag:
+    case CellKind::dw_flag:
     case CellKind::set_element:
+    case CellKind::rw_element:
     case CellKind::hash_field:
     case CellKind::hash_totals:
     case CellKind::scored_member:
@@ -46,12 +52,21 @@ ObjectType object_type(CellKind kind) {
     case CellKind::bitmap_root:
     case CellKind::bitmap_chunk:
       return ObjectType::bitmap;
+    case CellKind::json_root:
+    case CellKind::json_node:
+      return ObjectType::json;
     case CellKind::mv_register:
       return ObjectType::mv_register;
     case CellKind::flag:
       return ObjectType::flag;
     case CellKind::set_element:
       return ObjectType::set;
+    case CellKind::rw_element:
+    case CellKind::rw_removal:
+      return ObjectType::rw_set;
+    case CellKind::dw_flag:
+    case CellKind::dw_disable:
+      return ObjectType::dw_flag;
     case CellKind::hash_field:
     case CellKind::hash_totals:
       return ObjectType::hash;
@@ -95,6 +110,12 @@ std::string_view type_name(ObjectType type) {
       return "stream";
     case ObjectType::bitmap:
       return "bitmap";
+    case ObjectType::rw_set:
+      return "rwset";
+    case ObjectType::dw_flag:
+      return "dwflag";
+    case ObjectType::json:
+      return "json";
   }
   return "none";
 }

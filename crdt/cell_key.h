@@ -2,6 +2,7 @@
 #pragma once
 
 #include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -17,15 +18,21 @@ enum class CellKind : std::uint8_t {
   header = 0x08,             // class D, subkey = object type; payload HLC = creation time
   deadline = 0x09,           // class D, when the key expires; the latest live sibling applies
   field_deadline = 0x0A,     // class D, subkey = field of the hash; like `deadline`
+  rw_removal = 0x0B,         // class D, subkey = element; tombstones that mask its `rw_element`
+  dw_disable = 0x0C,         // class D, tombstones that mask `dw_flag`
   string_register = 0x10,    // class D, the base of a string or counter
   string_totals = 0x11,      // class L, its increments
   hyperloglog_root = 0x18,   // class D, all siblings are read: hyperloglog.h
   hyperloglog_chunk = 0x19,  // class D, subkey = number of the chunk, one byte
   bitmap_root = 0x1A,        // class D, all siblings are read: bitmap.h
   bitmap_chunk = 0x1B,       // class D, subkey = number of the chunk, value of its bits
+  json_root = 0x1C,          // class D, the outermost value of a document: json/cells.h
+  json_node = 0x1D,          // class D, all its other cells; they do not make the key exist
   mv_register = 0x20,        // class D, all live siblings are read
   flag = 0x28,               // class D, on iff live
+  dw_flag = 0x29,            // class D, the enables of a disable-wins flag
   set_element = 0x30,        // class D, subkey = element, no payload
+  rw_element = 0x31,         // class D, subkey = element of a remove-wins set; its adds
   hash_field = 0x38,         // class D, subkey = field
   hash_totals = 0x39,        // class L, subkey = field
   scored_member = 0x40,      // class D, subkey = member of a sorted set; payload = score
@@ -49,7 +56,13 @@ enum class ObjectType : std::uint8_t {
   hyperloglog = 8,
   stream = 9,
   bitmap = 10,
+  rw_set = 12,   // a remove-wins set. 11 is left out, because RecordKind uses it
+  dw_flag = 13,  // a disable-wins flag
+  json = 14,
 };
+inline constexpr std::size_t object_type_limit = 15;  // above the number of every type
+// True for the types that only nodes of feature level 6 know (R6.2).
+[[nodiscard]] constexpr bool needs_level_6(ObjectType type) { return type >= ObjectType::rw_set; }
 // A bitmap is a form of a string, and clients see it as one.
 [[nodiscard]] constexpr ObjectType client_type(ObjectType type) {
   return type == ObjectType::bitmap ? ObjectType::string : type;
@@ -60,12 +73,23 @@ enum class ObjectType : std::uint8_t {
 [[nodiscard]] constexpr bool is_deadline(CellKind kind) {
   return kind == CellKind::deadline || kind == CellKind::field_deadline;
 }
+// True for the tombstones of a remove-wins set or a disable-wins flag.
+[[nodiscard]] constexpr bool is_removal(CellKind kind) {
+  return kind == CellKind::rw_removal || kind == CellKind::dw_disable;
+}
+// The kind of the cell that such a tombstone masks. Both have the same subkey.
+[[nodiscard]] constexpr CellKind masked_kind(CellKind removal) {
+  return removal == CellKind::rw_removal ? CellKind::rw_element : CellKind::dw_flag;
+}
 // True for the cells of collections: one per element, field, member or entry. These kinds come
 // last.
 [[nodiscard]] constexpr bool is_element(CellKind kind) { return kind >= CellKind::set_element; }
 // True for the parts of a HyperLogLog or a bitmap, beside their root.
 [[nodiscard]] constexpr bool is_chunk(CellKind kind) {
   return kind == CellKind::hyperloglog_chunk || kind == CellKind::bitmap_chunk;
+}
+[[nodiscard]] constexpr bool is_json(CellKind kind) {
+  return kind == CellKind::json_root || kind == CellKind::json_node;
 }
 // True for lists and streams, whose cells are sorted by their subkey alone.
 [[nodiscard]] constexpr bool is_sequence(CellKind kind) { return kind >= CellKind::list_element; }
@@ -80,7 +104,8 @@ enum class ObjectType : std::uint8_t {
 }
 // True if the siblings of this kind carry bytes and an HLC. Siblings of other kinds are only dots.
 [[nodiscard]] constexpr bool has_payload(CellKind kind) {
-  return !is_totals(kind) && kind != CellKind::flag && kind != CellKind::set_element;
+  return !is_totals(kind) && kind != CellKind::flag && kind != CellKind::set_element &&
+         kind != CellKind::dw_flag && kind != CellKind::rw_element && !is_removal(kind);
 }
 [[nodiscard]] ObjectType object_type(CellKind kind);  // none for headers and deadlines
 // The kind of the element cells of a collection. nullopt for types with only a few cells.
@@ -88,6 +113,8 @@ enum class ObjectType : std::uint8_t {
   switch (type) {
     case ObjectType::set:
       return CellKind::set_element;
+    case ObjectType::rw_set:
+      return CellKind::rw_element;
     case ObjectType::hash:
       return CellKind::hash_field;
     case ObjectType::sorted_set:

@@ -23,14 +23,15 @@ namespace starling::wire {
 // (docs/internals/peer-protocol.md, "Versions").
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
-// entries of blocking pops, 3 adds strong keys, 4 adds disk format 4 and shards, and 5 the message
-// Usage.
+// entries of blocking pops, 3 adds strong keys, 4 adds disk format 4 and shards, 5 the message
+// Usage, and 6 JSON documents, remove-wins sets and disable-wins flags.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
 inline constexpr std::uint32_t strong_feature = 3;
 inline constexpr std::uint32_t key_row_feature = 4;
 inline constexpr std::uint32_t usage_feature = 5;
-inline constexpr std::uint32_t feature_level = usage_feature;
+inline constexpr std::uint32_t json_feature = 6;
+inline constexpr std::uint32_t feature_level = json_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 
@@ -339,6 +340,12 @@ enum class CommandCode : std::uint16_t {
   set_has = 22,      // args[0] -> integer 0 | 1
   set_members = 23,  // -> list, sorted
   set_size = 24,     // -> integer: number of elements; 0 if the key does not exist
+  // remove-wins sets
+  rw_set_add = 25,      // args = elements -> integer: number of new elements
+  rw_set_remove = 26,   // args = elements -> integer: number of elements that existed
+  rw_set_has = 27,      // args[0] = element -> integer: 0 or 1
+  rw_set_members = 28,  // -> list, sorted
+  rw_set_size = 29,     // -> integer: number of elements
   // hashes
   hash_set = 30,      // args = field, value, … -> integer: number of new fields
   hash_get = 31,      // args[0] = field -> bytes | nil
@@ -352,6 +359,13 @@ enum class CommandCode : std::uint16_t {
   flag_get = 42,      // -> integer 0 | 1
   mv_set = 50,        // args[0] = value -> ok
   mv_get = 51,        // -> list of concurrent values
+  // disable-wins flags
+  dw_flag_enable = 43,   // -> ok
+  dw_flag_disable = 44,  // -> ok
+  dw_flag_get = 45,      // -> integer: 0 or 1
+  // JSON documents as a whole
+  json_set = 52,  // args[0] = JSON text -> ok
+  json_get = 53,  // -> bytes: the compact text | nil
   // sorted sets
   zset_add = 55,  // args = member, score as text, … -> integer: number of new members
   // lists
@@ -411,12 +425,17 @@ enum class CommandCode : std::uint16_t {
     case CommandCode::restore:
     case CommandCode::set_add:
     case CommandCode::set_remove:
+    case CommandCode::rw_set_add:
+    case CommandCode::rw_set_remove:
     case CommandCode::hash_set:
     case CommandCode::hash_del:
     case CommandCode::hash_incr:
     case CommandCode::flag_enable:
     case CommandCode::flag_disable:
+    case CommandCode::dw_flag_enable:
+    case CommandCode::dw_flag_disable:
     case CommandCode::mv_set:
+    case CommandCode::json_set:
     case CommandCode::zset_add:
     case CommandCode::list_push:
     case CommandCode::stream_put:

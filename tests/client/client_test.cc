@@ -47,6 +47,59 @@ TEST_CASE("every handle sends its command and gives its answer as a type") {
         wire::Command{wire::CommandCode::hash_set, 0, "h", {"f", "v"}, 0});
 }
 
+TEST_CASE("the handles of remove-wins sets and disable-wins flags send their own commands") {
+  FakeServer server;
+  Client client(server.address());
+  const auto admins = client.remove_wins_set("admins");
+  CHECK(admins.add("ada", "bob") == 1);
+  CHECK(admins.remove("bob") == 1);
+  CHECK(admins.has("ada") == true);
+  CHECK(admins.members() == std::vector<std::string>{"one", "two"});
+  CHECK(admins.size() == 1);
+  const auto active = client.disable_wins_flag("active");
+  CHECK(active.enable().has_value());
+  CHECK(active.disable().has_value());
+  CHECK(active.get() == true);
+
+  std::vector<wire::CommandCode> sent;
+  for (const wire::Request& request : server.requests()) {
+    sent.push_back(request.commands.front().code);
+  }
+  using enum wire::CommandCode;
+  CHECK(sent == std::vector{rw_set_add, rw_set_remove, rw_set_has, rw_set_members, rw_set_size,
+                            dw_flag_enable, dw_flag_disable, dw_flag_get});
+}
+
+TEST_CASE("a JSON handle sends whole documents natively, and paths as commands of Redis") {
+  FakeServer server;
+  Client client(server.address());
+  const auto user = client.json("u");
+  CHECK(user.set("{}").has_value());
+  CHECK(user.get().value() == "value of u");
+  (void)user.get("$.a");
+  (void)user.set("$.a", "1");
+  (void)user.merge("$", "{}");
+  (void)user.remove("$.a");
+  (void)user.add("$.n", -2);
+  (void)user.append("$.l", "1", "2");
+
+  using Words = std::vector<std::string>;
+  std::vector<Words> sent;
+  for (const wire::Request& request : server.requests()) {
+    sent.push_back(request.commands.front().args);
+  }
+  CHECK(sent == std::vector<Words>{{"{}"},
+                                   {},
+                                   {"JSON.GET", "u", "$.a"},
+                                   {"JSON.SET", "u", "$.a", "1"},
+                                   {"JSON.MERGE", "u", "$", "{}"},
+                                   {"JSON.DEL", "u", "$.a"},
+                                   {"JSON.NUMINCRBY", "u", "$.n", "-2"},
+                                   {"JSON.ARRAPPEND", "u", "$.l", "1", "2"}});
+  CHECK(convert_reply<bool>({"OK"}) == true);
+  CHECK(convert_reply<bool>({}) == false);
+}
+
 TEST_CASE("a braced list of options makes a client, and so does an address") {
   FakeServer server;
   const std::string address = server.address();

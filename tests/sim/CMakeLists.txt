@@ -4,6 +4,7 @@ starling_library(starling_simulator
     checkers/answers.cc
     checkers/conflicts.cc
     checkers/disks.cc
+    checkers/documents.cc
     checkers/entries.cc
     checkers/expiry.cc
     checkers/peers.cc
@@ -30,17 +31,21 @@ starling_library(starling_simulator
     world/operator.cc
     oracle/oracle.cc
     oracle/act.cc
+    oracle/document.cc
     oracle/entries.cc
     oracle/native.cc
     oracle/redis.cc
+    oracle/redis_json.cc
     oracle/redis_lists.cc
     oracle/redis_streams.cc
     oracle/redis_sorted_sets.cc
     oracle/reference_state.cc
+    oracle/remove_wins.cc
     scenarios/scenarios.cc
     scenarios/keys.cc
     scenarios/conflicts.cc
     scenarios/copies.cc
+    scenarios/documents.cc
     scenarios/evictions.cc
     scenarios/expiry.cc
     scenarios/feeds.cc

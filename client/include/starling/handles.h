@@ -160,6 +160,37 @@ class SetHandle : public BasicHandle<Face, SetHandle> {
   auto size() const { return this->template call<std::int64_t>(CommandCode::set_size); }
 };
 
+// A set for permissions and other things that get revoked. If one node adds an element while
+// another one removes it, the remove wins. So does `del`, for the elements that its node has seen.
+template <typename Face>
+class RemoveWinsSetHandle : public BasicHandle<Face, RemoveWinsSetHandle> {
+ public:
+  using BasicHandle<Face, RemoveWinsSetHandle>::BasicHandle;
+  // Returns the number of new elements.
+  auto add(std::vector<std::string> elements) const {
+    return this->template call<std::int64_t>(CommandCode::rw_set_add, std::move(elements));
+  }
+  template <Text... Elements>
+  auto add(const Elements&... elements) const {
+    return add(texts(elements...));
+  }
+  // Returns the number of elements that existed. It also wins over adds that have not arrived yet.
+  auto remove(std::vector<std::string> elements) const {
+    return this->template call<std::int64_t>(CommandCode::rw_set_remove, std::move(elements));
+  }
+  template <Text... Elements>
+  auto remove(const Elements&... elements) const {
+    return remove(texts(elements...));
+  }
+  auto has(std::string element) const {
+    return this->template call<bool>(CommandCode::rw_set_has, {std::move(element)});
+  }
+  auto members() const {
+    return this->template call<std::vector<std::string>>(CommandCode::rw_set_members);
+  }
+  auto size() const { return this->template call<std::int64_t>(CommandCode::rw_set_size); }
+};
+
 // A hash: a map from fields to values. Each field is merged by itself, as a string or a counter.
 template <typename Face>
 class HashHandle : public BasicHandle<Face, HashHandle> {
@@ -294,6 +325,16 @@ class FlagHandle : public BasicHandle<Face, FlagHandle> {
   auto get() const { return this->template call<bool>(CommandCode::flag_get); }
 };
 
+// A boolean. If one node enables the flag while another one disables it, the disable wins.
+template <typename Face>
+class DisableWinsFlagHandle : public BasicHandle<Face, DisableWinsFlagHandle> {
+ public:
+  using BasicHandle<Face, DisableWinsFlagHandle>::BasicHandle;
+  auto enable() const { return this->template call<void>(CommandCode::dw_flag_enable); }
+  auto disable() const { return this->template call<void>(CommandCode::dw_flag_disable); }
+  auto get() const { return this->template call<bool>(CommandCode::dw_flag_get); }
+};
+
 // A multi-value register. It keeps all concurrent values, and the reader merges them. A write
 // replaces the values that its node has seen.
 template <typename Face>
@@ -304,6 +345,48 @@ class MvRegisterHandle : public BasicHandle<Face, MvRegisterHandle> {
     return this->template call<void>(CommandCode::mv_set, {std::move(value)});
   }
   auto values() const { return this->template call<std::vector<std::string>>(CommandCode::mv_get); }
+};
+
+// A JSON document. Concurrent edits of different paths are all kept. Values are JSON text, so any
+// JSON library can make and read them. A path is a JSONPath, such as "$.user.name".
+template <typename Face>
+class JsonHandle : public BasicHandle<Face, JsonHandle> {
+ public:
+  using BasicHandle<Face, JsonHandle>::BasicHandle;
+  // The whole document; nullopt if the key does not exist.
+  auto get() const {
+    return this->template call<std::optional<std::string>>(CommandCode::json_get);
+  }
+  // An array of all values that the path matches.
+  auto get(std::string_view path) const {
+    return this->template redis_read<std::optional<std::string>>("JSON.GET", this->key(), path);
+  }
+  // Creates or replaces the document. That wins over concurrent edits of the old one.
+  auto set(std::string document) const {
+    return this->template call<void>(CommandCode::json_set, {std::move(document)});
+  }
+  // False if the path matches nothing, and names no new member of an object either.
+  auto set(std::string_view path, std::string_view value) const {
+    return this->template redis<bool>("JSON.SET", this->key(), path, value);
+  }
+  // Applies a merge patch (RFC 7396).
+  auto merge(std::string_view path, std::string_view patch) const {
+    return this->template redis<void>("JSON.MERGE", this->key(), path, patch);
+  }
+  // Returns the number of removed values.
+  auto remove(std::string_view path) const {
+    return this->template redis<std::int64_t>("JSON.DEL", this->key(), path);
+  }
+  // Concurrent increments all count. Returns an array of the sums as this node sees them.
+  auto add(std::string_view path, std::int64_t delta) const {
+    return this->template redis<std::optional<std::string>>("JSON.NUMINCRBY", this->key(), path,
+                                                            std::to_string(delta));
+  }
+  // Appends to each array that the path matches. Returns a list of their new lengths.
+  template <Text... Values>
+  auto append(std::string_view path, const Values&... values) const {
+    return this->template redis<RedisReply>("JSON.ARRAPPEND", this->key(), path, values...);
+  }
 };
 
 // The functions that Client, AsyncClient and Batch have in common.
@@ -319,11 +402,17 @@ class Verbs {
   auto set(std::string key, std::uint8_t db = 0) {
     return SetHandle<Face>(self(), std::move(key), db);
   }
+  auto remove_wins_set(std::string key, std::uint8_t db = 0) {
+    return RemoveWinsSetHandle<Face>(self(), std::move(key), db);
+  }
   auto hash(std::string key, std::uint8_t db = 0) {
     return HashHandle<Face>(self(), std::move(key), db);
   }
   auto flag(std::string key, std::uint8_t db = 0) {
     return FlagHandle<Face>(self(), std::move(key), db);
+  }
+  auto disable_wins_flag(std::string key, std::uint8_t db = 0) {
+    return DisableWinsFlagHandle<Face>(self(), std::move(key), db);
   }
   auto mv_register(std::string key, std::uint8_t db = 0) {
     return MvRegisterHandle<Face>(self(), std::move(key), db);
@@ -331,6 +420,9 @@ class Verbs {
 
   auto sorted_set(std::string key, std::uint8_t db = 0) {
     return SortedSetHandle<Face>(self(), std::move(key), db);
+  }
+  auto json(std::string key, std::uint8_t db = 0) {
+    return JsonHandle<Face>(self(), std::move(key), db);
   }
   auto list(std::string key, std::uint8_t db = 0) {
     return ListHandle<Face>(self(), std::move(key), db);

@@ -88,13 +88,18 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
   return found;
 }
 
-StoreResult<std::string> Explainer::why(const ObjectKey& key) {
+StoreResult<std::string> Explainer::why(const ObjectKey& key,
+                                        std::optional<std::string_view> json_path) {
   const auto found = find(key);
   if (!found) {
     return std::unexpected(found.error());
   }
   std::vector<std::string> sentences;
-  const ObjectType visible = found->visible_type();
+  ObjectType visible = found->visible_type();
+  if (json_path && visible != ObjectType::json && visible != ObjectType::none) {
+    return std::unexpected(StoreError{StoreError::Code::refused,
+                                      shown(key.key) + " is no JSON document; leave out the path"});
+  }
   if (visible == ObjectType::none) {
     sentences.push_back(shown(key.key) +
                         " does not exist here: no write that this node has seen "
@@ -109,12 +114,22 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key) {
                         std::string(type_name(visible)) +
                         " was created last and is what reads show; hidden: " + others + ".");
   }
-  sentences_of(key, found->cells, visible, sentences);
-  if (found->truncated) {
+  if (!json_path) {
+    sentences_of(key, found->cells, visible, sentences);
+  }
+  if (visible == ObjectType::json) {
+    const auto has_match = json_sentences(key, json_path.value_or("$"), sentences);
+    if (!has_match) {
+      return std::unexpected(has_match.error());
+    }
+    visible = *has_match ? visible : ObjectType::none;
+  } else if (found->truncated) {
     sentences.push_back("Only the first " + std::to_string(found->cells.size()) +
                         " parts are shown.");
   }
-  journal_sentences(key, *found, sentences);
+  if (!json_path) {
+    journal_sentences(key, *found, sentences);
+  }
   JsonWriter json;
   json.begin_object();
   json.key("key");
@@ -141,7 +156,10 @@ void Explainer::journal_sentences(const ObjectKey& key, const Found& found,
     const auto stands = [&](const Cell& cell) { return is_live(cell.value, conflict.lost.dot); };
     const bool looked_at = !found.truncated || std::ranges::find(found.cells, conflict.cell.cell,
                                                                  &Cell::name) != found.cells.end();
-    if (looked_at && std::ranges::none_of(found.cells, stands)) {
+    if (conflict.cell.cell.kind() == CellKind::json_root && conflict.cell.cell.subkey() != "$") {
+      out.push_back(told(conflict, names()));  // no other sentence is about this path
+      --left;
+    } else if (looked_at && std::ranges::none_of(found.cells, stands)) {
       out.push_back("Earlier: " + told(conflict, names()));
       --left;
     }
@@ -292,6 +310,37 @@ void Explainer::deadline_sentences(const std::string& what, const DottedCell& ce
   }
 }
 
+std::string Explainer::operation_phrase(const Dot& dot) const {
+  return node_name(dot.origin.node) + " (its operation " + std::to_string(dot.n) + "), " +
+         seen_phrase(dot);
+}
+
+void Explainer::removal_sentences(const Cell& cell, std::vector<std::string>& out) const {
+  const bool is_flag = cell.name.kind() == CellKind::dw_disable;
+  for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
+    out.push_back(
+        (is_flag ? "The flag is off: disabled" : shown(cell.name.subkey()) + " is out: removed") +
+        " by " + operation_phrase(sibling.dot) + "; that wins over every " +
+        (is_flag ? "enable" : "add") + " that has not seen it.");
+  }
+}
+
+void Explainer::add_sentences(const std::string& hidden, const std::vector<Cell>& cells,
+                              const Cell& cell, std::vector<std::string>& out) const {
+  const bool is_flag = cell.name.kind() == CellKind::dw_flag;
+  const bool is_masked = std::ranges::any_of(cells, [&](const Cell& other) {
+    return is_removal(other.name.kind()) && masked_kind(other.name.kind()) == cell.name.kind() &&
+           other.name.subkey() == cell.name.subkey() && is_present(other.value);
+  });
+  const std::string subject = hidden + (is_flag ? "The flag" : shown(cell.name.subkey()));
+  for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
+    const std::string write =
+        (is_flag ? "enabled by " : "added by ") + operation_phrase(sibling.dot);
+    out.push_back(is_masked ? subject + " was " + write + "; that was concurrent, and has lost."
+                            : subject + (is_flag ? " is on: " : " is in: ") + write + ".");
+  }
+}
+
 void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cells,
                              ObjectType visible, std::vector<std::string>& out) const {
   std::size_t number = 0;  // index of the next list element
@@ -334,6 +383,8 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
                         "; the bits of several nodes are merged.");
         }
         break;
+      case CellKind::json_root:  // `json_sentences` reads them
+      case CellKind::json_node:
       case CellKind::bitmap_chunk:
       case CellKind::hyperloglog_chunk:  // written together with the root
         break;
@@ -361,14 +412,21 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
       case CellKind::field_deadline:
         deadline_sentences("Field " + subkey, std::get<DottedCell>(cell.value), out);
         break;
+      case CellKind::rw_removal:
+      case CellKind::dw_disable:
+        removal_sentences(cell, out);
+        break;
+      case CellKind::rw_element:
+      case CellKind::dw_flag:
+        add_sentences(hidden, cells, cell, out);
+        break;
       case CellKind::flag:
       case CellKind::set_element:
         for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
           const std::string subject = cell.name.kind() == CellKind::flag ? "The flag is on: enabled"
                                                                          : subkey + " is in: added";
-          out.push_back(hidden + subject + " by " + node_name(sibling.dot.origin.node) +
-                        " (its operation " + std::to_string(sibling.dot.n) + "), " +
-                        seen_phrase(sibling.dot) + "; no remove has seen that.");
+          out.push_back(hidden + subject + " by " + operation_phrase(sibling.dot) +
+                        "; no remove has seen that.");
         }
         break;
       case CellKind::header:

@@ -28,12 +28,24 @@ std::string_view kind_name(CellKind kind) {
       return "bitmap";
     case CellKind::bitmap_chunk:
       return "chunk of bits";
+    case CellKind::json_root:
+      return "JSON root";
+    case CellKind::json_node:
+      return "JSON node";
     case CellKind::mv_register:
       return "mv register";
     case CellKind::flag:
       return "flag";
     case CellKind::set_element:
       return "element";
+    case CellKind::rw_element:
+      return "add";
+    case CellKind::rw_removal:
+      return "remove";
+    case CellKind::dw_flag:
+      return "enable";
+    case CellKind::dw_disable:
+      return "disable";
     case CellKind::hash_field:
       return "field";
     case CellKind::hash_totals:

@@ -72,10 +72,14 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
     case ObjectType::hyperloglog:
       items.push_back(registers(cells));
       break;
+    case ObjectType::json:
+      items.push_back(json_text(cells));
+      break;
     case ObjectType::mv_register:
       items = mv_values(std::get<DottedCell>(cells.front().value));
       break;
     case ObjectType::set:
+    case ObjectType::rw_set:
       for (const Row& cell : cells) {
         items.emplace_back(cell.name.subkey());
       }
@@ -108,6 +112,7 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
       break;
     }
     case ObjectType::flag:
+    case ObjectType::dw_flag:
     case ObjectType::none:
       break;
   }
@@ -136,7 +141,7 @@ std::uint64_t ObjectRecords::write(const ObjectKey& object, ObjectType type, std
     return 0;
   }
   std::vector<std::string> items = this->items(object, type, now_ms);
-  if (items.empty() && type != ObjectType::flag) {
+  if (items.empty() && type != ObjectType::flag && type != ObjectType::dw_flag) {
     return 0;  // a stream without entries, or a hash whose fields have ended
   }
   if (type == ObjectType::list) {

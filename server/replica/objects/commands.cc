@@ -12,11 +12,14 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/counter.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/object.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/restore.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
+#include "wire/json/parse.h"
 
 namespace starling::replica {
 namespace {
@@ -61,6 +64,13 @@ Needs needs_of(CommandCode code) {
     case CommandCode::set_remove:
     case CommandCode::set_has:
       return {.type = ObjectType::set, .args = 1};
+    case CommandCode::rw_set_members:
+    case CommandCode::rw_set_size:
+      return {.type = ObjectType::rw_set};
+    case CommandCode::rw_set_add:
+    case CommandCode::rw_set_remove:
+    case CommandCode::rw_set_has:
+      return {.type = ObjectType::rw_set, .args = 1};
     case CommandCode::hash_get_all:
     case CommandCode::hash_size:
       return {.type = ObjectType::hash};
@@ -74,10 +84,18 @@ Needs needs_of(CommandCode code) {
     case CommandCode::flag_disable:
     case CommandCode::flag_get:
       return {.type = ObjectType::flag};
+    case CommandCode::dw_flag_enable:
+    case CommandCode::dw_flag_disable:
+    case CommandCode::dw_flag_get:
+      return {.type = ObjectType::dw_flag};
     case CommandCode::mv_get:
       return {.type = ObjectType::mv_register};
     case CommandCode::mv_set:
       return {.type = ObjectType::mv_register, .args = 1};
+    case CommandCode::json_get:
+      return {.type = ObjectType::json};
+    case CommandCode::json_set:
+      return {.type = ObjectType::json, .args = 1};
     case CommandCode::zset_add:
       return {.type = ObjectType::sorted_set, .args = 2, .pairs = true};
     case CommandCode::list_push:
@@ -111,6 +129,9 @@ std::optional<Error> check_limits(const Command& command, const CommandLimits& l
   if (command.key.size() > max_key_size) {
     return Error{ErrorCode::too_large, "the key has " + std::to_string(command.key.size()) +
                                            " bytes; the limit is " + std::to_string(max_key_size)};
+  }
+  if (command.code == CommandCode::json_set) {
+    return std::nullopt;  // documents have their own limit, and an export may exceed --max-value
   }
   const bool values = command.code == CommandCode::set || command.code == CommandCode::mv_set ||
                       command.code == CommandCode::list_push ||
@@ -175,6 +196,16 @@ class Execution {
         return set_members();
       case CommandCode::set_size:
         return object_.size(ObjectType::set);
+      case CommandCode::rw_set_add:
+        return rw_set_add();
+      case CommandCode::rw_set_remove:
+        return rw_set_remove();
+      case CommandCode::rw_set_has:
+        return std::int64_t{rw_set().contains(command_.args[0]) ? 1 : 0};
+      case CommandCode::rw_set_members:
+        return rw_set().members();
+      case CommandCode::rw_set_size:
+        return rw_set().size();
       case CommandCode::hash_set:
         return hash_set();
       case CommandCode::hash_get:
@@ -193,10 +224,21 @@ class Execution {
         return flag_disable();
       case CommandCode::flag_get:
         return flag_get();
+      case CommandCode::dw_flag_enable:
+        dw_flag().add();
+        return Ok{};
+      case CommandCode::dw_flag_disable:
+        return dw_flag_disable();
+      case CommandCode::dw_flag_get:
+        return std::int64_t{dw_flag().contains() ? 1 : 0};
       case CommandCode::mv_set:
         return mv_set();
       case CommandCode::mv_get:
         return mv_get();
+      case CommandCode::json_set:
+        return json_set();
+      case CommandCode::json_get:
+        return object_.exists() ? Result(document_text(object_)) : Result(Nil{});
       case CommandCode::expire:
         return expire();
       case CommandCode::restore:
@@ -311,6 +353,27 @@ class Execution {
     return members;
   }
 
+  RemoveWins rw_set() { return {object_, ObjectType::rw_set}; }
+
+  Result rw_set_add() {
+    RemoveWins set = rw_set();
+    std::int64_t added = 0;
+    for (const std::string& element : command_.args) {
+      added += set.add(element) ? 1 : 0;
+    }
+    return added;
+  }
+
+  Result rw_set_remove() {
+    RemoveWins set = rw_set();
+    std::int64_t removed = 0;
+    for (const std::string& element : command_.args) {
+      removed += set.remove(element) ? 1 : 0;
+    }
+    set.settle();
+    return removed;
+  }
+
   Result hash_set() {
     object_.create(ObjectType::hash);
     std::int64_t added = 0;
@@ -382,6 +445,15 @@ class Execution {
         object_.exists() && flag_is_on(tx_.dotted(object_.cell(CellKind::flag))) ? 1 : 0};
   }
 
+  RemoveWins dw_flag() { return {object_, ObjectType::dw_flag}; }
+
+  Result dw_flag_disable() {
+    RemoveWins flag = dw_flag();
+    flag.remove();
+    flag.settle();
+    return Ok{};
+  }
+
   Result mv_set() {
     object_.create(ObjectType::mv_register);
     tx_.assign(object_.cell(CellKind::mv_register), command_.args[0]);
@@ -391,6 +463,16 @@ class Execution {
   Result mv_get() {
     return object_.exists() ? mv_values(tx_.dotted(object_.cell(CellKind::mv_register)))
                             : std::vector<std::string>();
+  }
+
+  Result json_set() {
+    const auto value =
+        json::parse(command_.args[0], [&](std::size_t bytes) { return tx_.charge(bytes); });
+    if (!value) {
+      return bad_request("the document is not valid: " + value.error());
+    }
+    const auto set = set_document(object_, *value, JsonWrite::set);
+    return set ? Result(Ok{}) : Error{ErrorCode::too_large, json::message(set.error())};
   }
 
   Result expire() {

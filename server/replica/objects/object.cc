@@ -6,6 +6,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
+#include "server/replica/objects/remove_wins.h"
 
 namespace starling::replica {
 namespace {
@@ -14,7 +15,8 @@ namespace {
 bool is_collection(ObjectType type) {
   return type == ObjectType::set || type == ObjectType::hash || type == ObjectType::sorted_set ||
          type == ObjectType::list || type == ObjectType::hyperloglog ||
-         type == ObjectType::stream || type == ObjectType::bitmap;
+         type == ObjectType::stream || type == ObjectType::bitmap || type == ObjectType::rw_set ||
+         type == ObjectType::json;
 }
 
 }  // namespace
@@ -161,6 +163,9 @@ void Object::create(ObjectType type) {
     if (type == ObjectType::hash && has_field_deadlines()) {
       clear_field_deadlines();
     }
+    if (needs_level_6(type)) {
+      tx_.may_write_level_6();
+    }
     show(type);
     if (type != ObjectType::string) {
       tx_.assign(header(type), {});
@@ -187,7 +192,10 @@ void Object::settle_list(std::size_t removed) {
 }
 
 void Object::erase() {
-  if (exists() || expired_ || tx_.has_hidden(key_)) {
+  if ((holds_only(ObjectType::rw_set) || holds_only(ObjectType::dw_flag)) &&
+      !mutant("delete_forgets_removes")) {
+    RemoveWins(*this, visible_).remove_all();
+  } else if (exists() || expired_ || tx_.has_hidden(key_)) {
     tx_.kill(key_, expired_);
     first_field_ends_.reset();
     hides_by_name_ = false;

@@ -20,7 +20,7 @@ struct Kinds {
   bool several_types = false;  // some of them may be empty
 
   explicit Kinds(const Cells& cells) {
-    if (const auto first = cells.lower_bound(CellName::behind(CellKind::field_deadline));
+    if (const auto first = cells.lower_bound(CellName::first_at(CellKind::string_register));
         !cells.is_end(first)) {
       const CellKind last = cells.last_kind();
       several_types = object_type(cells.kind(first)) != object_type(last);
@@ -152,6 +152,9 @@ void Group::look_for_conflicts(const CellKey& key) {
 void Group::note_conflicts_in(const std::vector<CellKey>& cells) {
   for (const CellKey& key : cells) {
     compare_what_is_read(key, true);
+    if (is_json(key.cell.kind())) {
+      look_at_json(key.object, std::nullopt);
+    }
     memtable_.eviction().evict();
   }
 }

@@ -15,7 +15,9 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
@@ -50,6 +52,9 @@ std::string dump_of(Object object) {
     case ObjectType::hyperloglog:
       add(text_of(object));
       break;
+    case ObjectType::json:
+      add(replica::document_text(object));
+      break;
     case ObjectType::list: {
       const List list(object);
       list.for_each(0, list.size(),
@@ -73,6 +78,10 @@ std::string dump_of(Object object) {
       add(values.empty() ? std::string() : values.back());  // the sibling that COPY takes
       break;
     }
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      std::ranges::for_each(replica::RemoveWins(object, type).members(), add);
+      break;
     case ObjectType::flag:
     case ObjectType::none:
       add({});
@@ -144,6 +153,10 @@ std::optional<RestoreOptions> restore_options(const Call& call) {
 }
 
 void write_dumped(Object& target, const Dumped& dumped) {
+  if (dumped.parts.empty()) {
+    target.erase();  // every element was masked
+    return;
+  }
   target.clear_for(dumped.type);
   replica::Transaction& tx = target.transaction();
   const auto write = [&](CellKind kind, std::string_view name, Payload bytes) {
@@ -191,12 +204,19 @@ void write_dumped(Object& target, const Dumped& dumped) {
       }
       break;
     }
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      for (const std::string_view element : parts) {
+        replica::RemoveWins(target, dumped.type).add(element);
+      }
+      break;
     case ObjectType::flag:
       tx.assign(target.cell(CellKind::flag), {});
       break;
     case ObjectType::mv_register:
       tx.assign(target.cell(CellKind::mv_register), parts.front());
       break;
+    case ObjectType::json:  // `restore` writes it, because its text may be invalid
     case ObjectType::bitmap:
     case ObjectType::hyperloglog:
     case ObjectType::none:
@@ -209,11 +229,14 @@ bool part_fits(const Call& call, const Dumped& dumped, std::size_t i) {
   const std::string_view part = dumped.parts[i];
   switch (dumped.type) {
     case ObjectType::set:
+    case ObjectType::rw_set:
     case ObjectType::sorted_set:
       return call.element_fits(part);
     case ObjectType::hash:
       return i % (dumped.has_deadlines ? 3 : 2) == 0 ? call.element_fits(part)
                                                      : call.value_fits(part.size());
+    case ObjectType::json:  // edits may have made it larger than a value
+      return true;
     case ObjectType::stream:
       return i < 2 || i % 2 == 0 || call.value_fits(stream_value_bytes(part));
     default:
@@ -287,9 +310,14 @@ void restore(Call& call) {
   if (*ttl > 0 && deadline <= call.tx->now_ms()) {
     target.erase();  // it has expired already
   } else {
-    write_dumped(target, *dumped);
+    if (dumped->type != ObjectType::json) {
+      write_dumped(target, *dumped);
+    } else if (const auto set = restore_document(target, dumped->parts.front()); !set) {
+      call.reply.error("ERR Bad data format: " + set.error());
+      return;
+    }
     write_groups(target, dumped->groups);
-    if (*ttl > 0) {
+    if (*ttl > 0 && target.exists()) {
       target.expire_at(deadline);
     }
   }

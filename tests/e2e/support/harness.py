@@ -370,14 +370,14 @@ def read_ndjson(lines):
         item = json.loads(line)
         key = (item["db"], plain(item["key"]))
         type_, value = item["type"], item["value"]
-        if type_ == "set":
+        if type_ in ("set", "rwset"):
             value = set(map(plain, value)) | objects.get(key, (type_, set()))[1]
         elif type_ == "zset":
             value = {**objects.get(key, (type_, {}))[1], **{plain(m): str(score) for m, score in value}}
         elif type_ == "hash":
             pairs = value.items() if isinstance(value, dict) else value
             value = {**objects.get(key, (type_, {}))[1], **{plain(f): plain(v) for f, v in pairs}}
-        else:
+        elif type_ != "json":
             value = sorted(map(plain, value)) if isinstance(value, list) else plain(value)
         objects[key] = (type_, value)
     return objects

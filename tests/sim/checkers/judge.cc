@@ -15,8 +15,9 @@ using replica::Record;
 
 Checkers all_checkers() {
   Checkers all;
-  for (auto* some : {checkers_of_entries, checkers_of_answers, checkers_of_expiry,
-                     checkers_of_disks, checkers_of_conflicts, checkers_of_peers}) {
+  for (auto* some :
+       {checkers_of_entries, checkers_of_answers, checkers_of_expiry, checkers_of_disks,
+        checkers_of_conflicts, checkers_of_peers, checkers_of_documents}) {
     std::ranges::move(some(), std::back_inserter(all));
   }
   return all;
@@ -188,12 +189,21 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   }
 }
 
-// Handles an entry without a request: a seal, or a deletion of expired or evicted keys.
+// Handles an entry without a request: a seal, or a deletion of tombstones, of orphans or of expired
+// or evicted keys.
 void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   if (std::holds_alternative<Seal>(written.entry.ops.front().change)) {
     history_.link(written, {});
     node.answered = written.last().n;
     coverage_.hit("branch ended origins sealed");
+    return;
+  }
+  if (written.entry.ops.front().key.cell.kind() == CellKind::json_node) {
+    swept(node, written);
+    return;
+  }
+  if (is_removal(written.entry.ops.front().key.cell.kind())) {
+    collected(node, written);
     return;
   }
   const replica::View view = tick.view();
@@ -224,6 +234,41 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
   history_.oracle().expire(event.keys, event.left_over, written.entry.deps, written.id);
   coverage_.hit("branch key expired", event.keys.size());
   coverage_.hit("branch deadline of no key removed", event.left_over.size());
+}
+
+// The entry deletes tombstones of remove-wins sets. That must change no read.
+void Judge::collected(NodeHistory& node, Written& written) {
+  const Entry& entry = written.entry;
+  history_.link(written, {});
+  node.answered = written.last().n;
+  Oracle& oracle = history_.oracle();
+  oracle.apply(entry, written.id);
+  VersionVector after = entry.deps;
+  after.advance(written.last());
+  for (const auto& [key, change] : entry.ops) {
+    const ObjectType type = object_type(key.cell.kind());
+    if (!std::holds_alternative<Remove>(change) || (knows_all_ && is_removal(key.cell.kind()) &&
+                                                    oracle.unmasked(key.object, type, entry.deps) !=
+                                                        oracle.unmasked(key.object, type, after))) {
+      complain("R9.4", node.name + " changes the value of \"" + std::string(key.object.key) +
+                           "\" when it deletes a tombstone");
+      return;
+    }
+  }
+  coverage_.hit("branch tombstone of a remove deleted");
+}
+
+// The oracle ignores such an entry. So a later answer shows if it has removed a visible value.
+void Judge::swept(NodeHistory& node, Written& written) {
+  if (!std::ranges::all_of(written.entry.ops, [](const Op& op) {
+        return op.key.cell.kind() == CellKind::json_node &&
+               std::holds_alternative<Remove>(op.change);
+      })) {
+    complain("R1.3", node.name + " edits a document without a request");
+  }
+  history_.link(written, {});
+  node.answered = written.last().n;
+  coverage_.hit("branch orphans removed");
 }
 
 // Reads the entries that the node itself has written in this tick.

@@ -36,6 +36,9 @@ void Act::note() {
     }
   };
   hit(object_.expired, "branch expired key hidden");
+  hit(std::ranges::any_of(object_.adds,
+                          [&](const auto& add) { return object_.removes.contains(add); }),
+      "branch add masked by a concurrent remove");
   hit(object_.deadlines > 1, "branch later of concurrent deadlines");
   hit(!exists() && !object_.expired && object_.deadline.has_value(), "branch deadline of no key");
   hit(std::ranges::any_of(object_.members, [](const auto& one) { return one.second.disputed(); }),
@@ -78,13 +81,15 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
   make_way();
   bool others = false;
   for (const ObjectType other :
-       {ObjectType::string, ObjectType::hash, ObjectType::set, ObjectType::flag,
-        ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list, ObjectType::hyperloglog,
-        ObjectType::stream, ObjectType::bitmap}) {
-    const bool collection = other == ObjectType::hash || other == ObjectType::set ||
-                            other == ObjectType::sorted_set || other == ObjectType::list ||
-                            other == ObjectType::hyperloglog || other == ObjectType::stream ||
-                            other == ObjectType::bitmap;
+       {ObjectType::rw_set, ObjectType::dw_flag, ObjectType::string, ObjectType::hash,
+        ObjectType::set, ObjectType::flag, ObjectType::mv_register, ObjectType::sorted_set,
+        ObjectType::list, ObjectType::hyperloglog, ObjectType::stream, ObjectType::bitmap,
+        ObjectType::json}) {
+    const bool collection = other == ObjectType::rw_set || other == ObjectType::hash ||
+                            other == ObjectType::set || other == ObjectType::sorted_set ||
+                            other == ObjectType::list || other == ObjectType::hyperloglog ||
+                            other == ObjectType::stream || other == ObjectType::bitmap ||
+                            other == ObjectType::json;
     others = others || (object_.has(other) && (other != type || collection));
   }
   if (others) {
@@ -102,6 +107,14 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
 }
 
 void Act::erase() {
+  if (!object_.adds.empty() && object_.type_count() == 1) {
+    std::vector<std::string> elements;
+    for (const auto& add : object_.adds) {
+      elements.push_back(add.second);
+    }
+    remove_and_win(type(), elements);
+    return;
+  }
   oracle_.take(key_, view_, [](const Oracle::Atom&) { return true; });
   object_ = {};
   ++answer_.kills;
@@ -388,6 +401,41 @@ std::string Act::placed_between(const std::string& before, const std::string& af
                              : std::string(1, '\x3F');  // real positions begin with greater bytes
   }
   return before + (after.starts_with(before) ? '\x10' : '\x80');
+}
+
+// Null for a command that is only tried.
+const Placement* Act::next_placement() {
+  const auto& placements = oracle_.entries_[view_.pending].placements;
+  const std::size_t i = answer_.placed_values++;
+  return i < placements.size() ? &placements[i] : nullptr;
+}
+
+Placement Act::place_value(std::string step, std::pair<Hlc, std::uint64_t> rank) {
+  const Placement* const real = next_placement();
+  return {real != nullptr ? real->id : answer_.placed_values, std::move(step), rank};
+}
+
+Placement Act::place_new_member(std::string name) {
+  const Placement* const real = next_placement();
+  answer_.made_id = true;  // the rank depends on the timestamp
+  return {real != nullptr ? real->id : answer_.placed_values,
+          std::move(name),
+          {oracle_.entry(view_.pending).hlc,
+           real != nullptr ? real->rank.second : answer_.placed_values}};
+}
+
+Placement Act::place_element(const std::string& before, const std::string& after) {
+  if (const Placement* const real = next_placement()) {
+    answer_.in_place =
+        answer_.in_place && before < real->step && (after.empty() || real->step < after);
+    return {real->id, real->step};
+  }
+  // Just behind `before`, and before the elements that were put there earlier.
+  constexpr std::size_t longer_than_positions = 4096;
+  std::string step = before;
+  step.resize(std::max(before.size(), after.starts_with(before) ? after.size() : 0) +
+              longer_than_positions);
+  return {answer_.placed_values, step + '\1'};
 }
 
 void Act::add_to_list(std::size_t place, const std::string& value) {

@@ -63,6 +63,9 @@ class Act {
   bool set_bit(std::uint64_t offset, bool value);  // returns the old bit
   std::int64_t add_elements(std::span<const std::string> elements);
   std::int64_t remove_elements(std::span<const std::string> elements);
+  // `type`: a remove-wins set, or a disable-wins flag, whose element has no name.
+  std::int64_t add_unless_removed(ObjectType type, std::span<const std::string> elements);
+  std::int64_t remove_and_win(ObjectType type, std::span<const std::string> elements);
   std::int64_t set_fields(std::span<const std::string> pairs);
   std::int64_t remove_fields(std::span<const std::string> fields);
   wire::Result add_to_field(const std::string& field, std::int64_t delta);
@@ -75,6 +78,14 @@ class Act {
   // because it replaces them. False if no register rises, and so nothing is written.
   bool count_in(const HyperLogLog& more);
   [[nodiscard]] std::vector<std::string> positions() const;
+  // The names of the next JSON value of the entry, by which later entries know it.
+  [[nodiscard]] Placement place_value(std::string step, std::pair<Hlc, std::uint64_t> rank);
+  [[nodiscard]] Placement place_new_member(std::string name);
+  [[nodiscard]] Placement place_element(const std::string& before, const std::string& after);
+  [[nodiscard]] static std::string json_location(std::uint64_t container, const std::string& step) {
+    return std::to_string(container) + "/" + step;
+  }
+  [[nodiscard]] const Origin& origin() const { return oracle_.entry(view_.pending).origin; }
   // False for a command without an entry, such as a blocking pop that has timed out.
   [[nodiscard]] bool has_entry() const { return view_.pending != no_entry; }
   [[nodiscard]] std::vector<std::string> elements() const;
@@ -86,7 +97,9 @@ class Act {
 
  private:
   [[nodiscard]] std::string placed_between(const std::string& before, const std::string& after);
+  [[nodiscard]] const Placement* next_placement();
   void leave_flips(const Oracle::Flips& flips, std::uint64_t chunk, bool value);
+  void take_writes(ObjectType type, const std::string& element);
   void make_way();
   void note();  // counts branches for the coverage
 
@@ -100,6 +113,11 @@ class Act {
 [[nodiscard]] wire::Result act(Oracle& oracle, const wire::Command& command,
                                const Oracle::View& view, Oracle::Answer& answer);
 [[nodiscard]] wire::Result act_natively(Act& act, const wire::Command& command);
+// nullopt for the commands of other types. `words`: those of a Redis command.
+[[nodiscard]] std::optional<wire::Result> act_on_remove_wins(Act& act, wire::CommandCode code,
+                                                             std::span<const std::string> args);
+[[nodiscard]] std::optional<wire::Result> act_on_remove_wins(Act& act,
+                                                             std::span<const std::string> words);
 // nullopt if the specification does not know this command.
 [[nodiscard]] std::optional<wire::Result> act_as_redis(Act& act, const wire::Command& command);
 

@@ -17,10 +17,11 @@ namespace {
 using wire::Command;
 using wire::Result;
 
-constexpr std::array all_types{ObjectType::string, ObjectType::hash,        ObjectType::set,
-                               ObjectType::flag,   ObjectType::mv_register, ObjectType::sorted_set,
-                               ObjectType::list,   ObjectType::hyperloglog, ObjectType::stream,
-                               ObjectType::bitmap};
+constexpr std::array all_types{ObjectType::rw_set,      ObjectType::dw_flag,    ObjectType::string,
+                               ObjectType::hash,        ObjectType::set,        ObjectType::flag,
+                               ObjectType::mv_register, ObjectType::sorted_set, ObjectType::list,
+                               ObjectType::hyperloglog, ObjectType::stream,     ObjectType::bitmap,
+                               ObjectType::json};
 constexpr std::int64_t never = std::numeric_limits<std::int64_t>::max();
 
 std::optional<std::int64_t> as_integer(const std::string& text) {
@@ -96,6 +97,9 @@ bool Oracle::Object::has(ObjectType type) const {
       return !elements.empty();
     case ObjectType::flag:
       return flag;
+    case ObjectType::rw_set:
+    case ObjectType::dw_flag:
+      return std::ranges::any_of(adds, [&](const auto& add) { return add.first == type; });
     case ObjectType::mv_register:
       return !mv.empty();
     case ObjectType::sorted_set:
@@ -104,6 +108,8 @@ bool Oracle::Object::has(ObjectType type) const {
       return !list.empty();
     case ObjectType::bitmap:
       return bitmap.size > 0;
+    case ObjectType::json:
+      return document.root() != nullptr;
     case ObjectType::hyperloglog:
       return registers.has_value();
     case ObjectType::stream:
@@ -181,6 +187,9 @@ Hlc Oracle::Object::created(ObjectType type) const {
   if (type == ObjectType::hyperloglog && registers) {
     return registers->oldest;
   }
+  if (type == ObjectType::json) {
+    return document.oldest_root();
+  }
   if (type == ObjectType::stream) {
     return stream.cells.empty() ? stream.oldest : stream.cells.begin()->second;
   }
@@ -233,6 +242,10 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
       return increment(object.fields[atom.sub]);
     case Part::flag:
       object.flag = true;
+      return;
+    case Part::add:
+    case Part::remove:
+      (atom.part == Part::add ? object.adds : object.removes).emplace(atom.type, atom.sub);
       return;
     case Part::mv_value: {
       const auto [it, fresh] = object.mv.try_emplace(atom.bytes, hlc);
@@ -306,6 +319,10 @@ void Oracle::show(Object& object, const Atom& atom, const ExpiryTime& time) cons
     case Part::bitmap_size:
     case Part::bit_flips:
       return object.bitmap.add(atom);
+    case Part::json_value:
+      return object.document.add({atom.value.container, atom.value.place, atom.value.text, rank});
+    case Part::json_increment:
+      return object.document.add_increment(atom.value.place.id, atom.delta);
     case Part::deadline: {
       const std::int64_t at = time.local(entry.origin, atom.delta);
       object.deadline = std::max(object.deadline.value_or(at), at);

@@ -15,17 +15,21 @@ class CommandMix {
  public:
   struct Taste {
     bool large_values = false;
-    bool board = false;  // a sorted set large enough for a score index
+    bool board = false;        // a sorted set large enough for a score index
+    bool remove_wins = false;  // native commands on sets and flags use the remove-wins types
+    bool documents = false;    // two keys are JSON documents
   };
   CommandMix(Random& random, Taste taste) : random_(random), taste_(taste) {}
 
   // -- the native door --
-  [[nodiscard]] wire::Command write();
-  [[nodiscard]] wire::Command read();
+  [[nodiscard]] wire::Command write() { return to_taste(any_write()); }
+  [[nodiscard]] wire::Command read() { return to_taste(any_read()); }
   [[nodiscard]] wire::Command special();  // must be the only command of its request
   // -- the Redis door --
   [[nodiscard]] wire::Command door_write();
   [[nodiscard]] wire::Command door_read();
+  [[nodiscard]] bool has_documents() const { return taste_.documents; }
+  [[nodiscard]] wire::Command on_document();
 
   // At most 20 together with the board and the second database.
   static constexpr std::size_t keys = 15;
@@ -35,6 +39,9 @@ class CommandMix {
   static constexpr std::size_t keys_of_second = 4;
 
  private:
+  [[nodiscard]] wire::Command any_write();
+  [[nodiscard]] wire::Command any_read();
+  [[nodiscard]] wire::Command to_taste(wire::Command command) const;
   [[nodiscard]] std::string any_key() { return key(random_.below(keys)); }
   [[nodiscard]] std::string key_for(ObjectType type);
   [[nodiscard]] std::string word();
@@ -46,6 +53,7 @@ class CommandMix {
   [[nodiscard]] std::string score();
   [[nodiscard]] std::string lifetime_ms();
   [[nodiscard]] const char* one_of(std::initializer_list<const char*> words);
+  [[nodiscard]] std::string json_value(int depth);
   [[nodiscard]] wire::Command break_record();
   [[nodiscard]] wire::Command add_scores();
   [[nodiscard]] wire::Command set_with_options();

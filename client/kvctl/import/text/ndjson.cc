@@ -168,7 +168,36 @@ std::vector<Command> commands_for_last_id(const Command& base, const std::string
           {.code = CommandCode::redis, .db = base.db, .key = {}, .args = {"XDEL", base.key, id}}};
 }
 
-ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, Command base) {
+// The text of the member "value" in a valid object. The parsed value would not do for a document,
+// because the library sorts its members.
+std::string_view text_of_value(std::string_view object) {
+  int depth = 0;
+  std::size_t begin = object.find('{') + 1;  // of the present name or value
+  bool is_value = false;
+  for (std::size_t i = 0; i < object.size(); ++i) {
+    const char letter = object[i];
+    if (letter == '"') {
+      for (++i; object[i] != '"'; ++i) {
+        i += object[i] == '\\' ? 1 : 0;
+      }
+    } else if (depth == 1 && (letter == ':' || letter == ',' || letter == '}')) {
+      const std::string_view text = object.substr(begin, i - begin);
+      if (is_value) {
+        return text;
+      }
+      is_value = letter == ':' && Document::parse(text, nullptr, false) == "value";
+      begin = i + 1;
+    } else if (letter == '{' || letter == '[') {
+      ++depth;
+    } else if (letter == '}' || letter == ']') {
+      --depth;
+    }
+  }
+  return {};
+}
+
+ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
+                                  std::string_view whole_line, Command base) {
   ImportLine line;
   const auto with_args = [&](CommandCode code,
                              ParsedAs<std::vector<std::string>> args) -> ParsedAs<ImportLine> {
@@ -204,6 +233,9 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
   if (type == "set") {
     return with_args(CommandCode::set_add, list(value, "set"));
   }
+  if (type == "rwset") {
+    return with_args(CommandCode::rw_set_add, list(value, "rwset"));
+  }
   if (type == "hash") {
     return with_args(CommandCode::hash_set, fields(value));
   }
@@ -216,13 +248,19 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
   if (type == "stream") {
     return entries(value, base);
   }
-  if (type == "flag") {
+  if (type == "flag" || type == "dwflag") {
     if (!value.is_boolean()) {
       return std::unexpected("the value of a flag must be true or false");
     }
-    base.code = value.get<bool>() ? CommandCode::flag_enable : CommandCode::flag_disable;
+    const auto [on, off] =
+        type == "flag" ? std::pair(CommandCode::flag_enable, CommandCode::flag_disable)
+                       : std::pair(CommandCode::dw_flag_enable, CommandCode::dw_flag_disable);
+    base.code = value.get<bool>() ? on : off;
     line.commands.push_back(std::move(base));
     return line;
+  }
+  if (type == "json") {
+    return with_args(CommandCode::json_set, single(std::string(text_of_value(whole_line))));
   }
   if (type == "mvreg") {
     auto values = list(value, "mvreg");
@@ -233,8 +271,8 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value, 
     return with_args(CommandCode::mv_set, std::move(values));
   }
   return std::unexpected(fmt::format(
-      "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag and "
-      "mvreg",
+      "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag, "
+      "mvreg, rwset, dwflag and json",
       type));
 }
 
@@ -327,7 +365,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   const Command head = base;
   auto parsed = commands_for(document["type"].get_ref<const std::string&>(), document["value"],
-                             std::move(base));
+                             line, std::move(base));
   const auto ttl = document.find("ttl_ms");
   if (parsed && ttl != document.end() && !ttl->is_null()) {
     constexpr std::uint64_t most =
