@@ -47,6 +47,7 @@ def write_all_types(node, prefix):
     later = int(time.time() + 3600) * 1000
     lines = ["SET @s text", f"SET @ttl 1 PXAT {later}", "INCRBY @n 5", "HSET @h a 1 b 2", f"HPEXPIREAT @h {later} FIELDS 1 a",
              "SADD @set a b", f"PEXPIREAT @set {later}", "ZADD @z 1.5 a 2 b", "RPUSH @l a b c", "PFADD @hll a b", "SETBIT @bits 9 1",
+             'JSON.SET @json $ {"n":1,"a":[1.5]}', "CRDT.RWADD @rw a b", "CRDT.DWENABLE @dw",
              *(f"XADD @x 1-{number} f {number}" for number in range(1, 250)), "XADD @empty MAXLEN 0 5-5 f v"]  # fmt: skip
     run_all(node, *(line.replace("@", prefix) for line in lines))
     node.ok("flag", f"{prefix}flag", "on")
@@ -54,7 +55,8 @@ def write_all_types(node, prefix):
 
 def change_all_types(node, prefix):
     lines = ["DEL @s", "PERSIST @ttl", "INCR @n", "HDEL @h b", "HSET @h c 3", "SREM @set a", "ZINCRBY @z 1 a", "LPOP @l", "PFADD @hll c",
-             "XTRIM @x MAXLEN 120", "XADD @x 2-0 f last", "DEL @bits", "SADD @bits other-type"]  # fmt: skip
+             "XTRIM @x MAXLEN 120", "XADD @x 2-0 f last", "DEL @bits", "SADD @bits other-type",
+             "JSON.NUMINCRBY @json $.n 1", "CRDT.RWREM @rw a", "CRDT.DWDISABLE @dw"]  # fmt: skip
     run_all(node, *(line.replace("@", prefix) for line in lines))
 
 

@@ -47,6 +47,10 @@ def scenario_each_type(lab):
         (["XADD empty MAXLEN 0 1-1 f v"], ["read empty stream"]),
         (["RPUSH l a b", f"PEXPIREAT t {later}"], ["read l list", f"read t set {later}"]),
         (["SETBIT bits 1 1", ("EVAL", "redis.call('SET', KEYS[1], 'lua')", 1, "e")], ["set bits string @", "set e string lua"]),
+        (['JSON.SET j $ {"n":1,"a":[]}'], ["read j ReJSON-RL"]),
+        (["JSON.NUMINCRBY j $.n 1", "JSON.ARRAPPEND j $.a 1"], ["read j ReJSON-RL"]),
+        (["CRDT.RWADD r m n", "CRDT.DWENABLE d"], ["read r rwset", "read d dwflag"]),
+        (["CRDT.RWREM r m", "JSON.DEL j $.a"], ["read r rwset", "read j ReJSON-RL"]),
         (["DEL h", "RENAME e f"], ["del h none", "del e none", "set f string lua"]),
         (["SELECT 1", "FLUSHDB"], []),
     ]

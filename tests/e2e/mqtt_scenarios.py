@@ -86,8 +86,8 @@ def scenario_messages_are_stored(lab):
 def scenario_changes_are_published(lab):
     """keys become retained messages; deletes while the bridge was away, and a broker that has lost them all, are made up for"""
     node = lab.node("a")
-    run_all(node, "MSET out:tea 3 out:a+b# 4 other 5", "HSET out:h x 1", "RPUSH out:l a b")
-    expected = {"prices/tea": "3", "prices/a%2bb%23": "4", "prices/h": '{"x":"1"}', "prices/l": '["a","b"]'}
+    run_all(node, "MSET out:tea 3 out:a+b# 4 other 5", "HSET out:h x 1", "RPUSH out:l a b", 'JSON.SET out:j $ {"n":1}')
+    expected = {"prices/tea": "3", "prices/a%2bb%23": "4", "prices/h": '{"x":"1"}', "prices/l": '["a","b"]', "prices/j": '{"n":1}'}
     broker = Broker(lab)
     with broker.bridge(node, *OUTBOUND) as bridge:
         bridge.await_note("trying again")

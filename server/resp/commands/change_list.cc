@@ -4,6 +4,7 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/protocol/text.h"
+#include "server/resp/values/redis_type.h"
 
 namespace starling::resp {
 namespace {
@@ -128,7 +129,7 @@ void ChangeList::begin(std::string_view kind, const replica::Object& object,
   writer_.array(6);
   writer_.bulk(kind);
   writer_.bulk(object.key().key.view());
-  writer_.bulk(type_name(is_text(object) ? ObjectType::string : object.type()));
+  writer_.bulk(redis_type(object.type()));
   element ? writer_.bulk(*element) : writer_.nil();
 }
 

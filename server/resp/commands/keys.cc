@@ -16,6 +16,7 @@
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/expire_time.h"
 #include "server/resp/values/internal_texts.h"
+#include "server/resp/values/redis_type.h"
 #include "wire/text/glob.h"
 
 namespace starling::resp {
@@ -46,14 +47,6 @@ void exists(Call& call) {
     found += key_at(call, i).exists() ? 1 : 0;
   }
   call.reply.integer(found);
-}
-
-// Redis stores a HyperLogLog in a string.
-std::string_view redis_type(ObjectType type) {
-  if (type == ObjectType::json) {
-    return "ReJSON-RL";
-  }
-  return type_name(type == ObjectType::hyperloglog ? ObjectType::string : type);
 }
 
 void type(Call& call) { call.reply.simple(redis_type(key_at(call, 1).type())); }
