@@ -8,11 +8,14 @@
 #include <tao/pegtl.hpp>
 
 #include "wire/json/parse.h"
+#include "wire/json/pattern.h"
 
 namespace starling::json {
 namespace {
 
 using Op = Expression::Op;
+
+constexpr std::size_t max_pattern_bytes = 2048;  // of all regular expressions in a path
 
 // No rule backtracks over an action: once its first token has matched, the rest is a `must`.
 namespace grammar {
@@ -91,6 +94,8 @@ struct WholePath : must<sor<seq<Dollar, Segments>, seq<one<'.'>, eof>,
 struct PathBuilder {
   bool is_legacy = true;
   std::vector<Expression> open{1};
+  std::size_t pattern_bytes = 0;
+  std::string problem;  // why an action has failed
 
   void add(Selector selector) {
     open.back().segments.back().selectors.push_back(std::move(selector));
@@ -175,7 +180,10 @@ bool on_string_literal(PathBuilder& path, Text quoted) {
 template <Op op>
 bool on_begin(PathBuilder& path, Text /*text*/) {
   path.open.push_back({op, {}, {}});
-  return path.open.size() <= 2 * max_filter_depth + 3;
+  if (path.open.size() > 2 * max_filter_depth + 3) {
+    path.problem = "filters exceed the depth limit of " + std::to_string(max_filter_depth);
+  }
+  return path.problem.empty();
 }
 template <Op op>
 void on_comparator(PathBuilder& path, Text /*text*/) {
@@ -183,10 +191,23 @@ void on_comparator(PathBuilder& path, Text /*text*/) {
   comparison.operands.push_back(path.take_operand());
   path.open.push_back(std::move(comparison));
 }
-void on_end(PathBuilder& path, Text /*text*/) {
+// If an invalid pattern only matched nothing, its negation would select everything.
+void check_pattern(PathBuilder& path, Text pattern) {
+  path.pattern_bytes += pattern.size();
+  if (path.pattern_bytes > max_pattern_bytes) {
+    path.problem = "regular expressions exceed " + std::to_string(max_pattern_bytes) + " bytes";
+  } else if (!Pattern::is_valid(pattern)) {
+    path.problem = "invalid regular expression";
+  }
+}
+bool on_end(PathBuilder& path, Text /*text*/) {
   Expression ended = std::move(path.open.back());
   path.open.pop_back();
+  if (ended.op == Op::matches && ended.operands.back().text.starts_with('"')) {
+    check_pattern(path, unquote(ended.operands.back().text));
+  }
   path.open.back().operands.push_back(std::move(ended));
+  return path.problem.empty();
 }
 
 // clang-format off
@@ -233,12 +254,10 @@ std::expected<Path, std::string> parse_path(std::string_view text) {
         pegtl::memory_input<pegtl::tracking_mode::lazy>(text.data(), text.size(), ""), path);
   } catch (const pegtl::parse_error& error) {
     const std::size_t at = error.positions().front().byte;
-    const bool is_too_deep = path.open.size() > 2 * max_filter_depth + 3;
-    return std::unexpected(
-        "JSON path error at position " + std::to_string(at + 1) + ": " +
-        (is_too_deep ? "filters exceed the depth limit of " + std::to_string(max_filter_depth)
-         : at == text.size() ? "the path ends too early"
-                             : "unexpected character"));
+    return std::unexpected("JSON path error at position " + std::to_string(at + 1) + ": " +
+                           (!path.problem.empty() ? path.problem
+                            : at == text.size()   ? "the path ends too early"
+                                                  : "unexpected character"));
   }
   return Path{path.is_legacy, std::move(path.open.front().segments)};
 }

@@ -33,6 +33,8 @@ class CountingIterator : public boost::iterator_adaptor<CountingIterator, const 
   Count* count_ = nullptr;
 };
 
+constexpr auto syntax = boost::regex::no_except | boost::regex::no_mod_m | boost::regex::no_mod_s;
+
 }  // namespace
 
 struct Pattern::Compiled {
@@ -43,13 +45,15 @@ Pattern::Pattern(std::string_view text, Reader& reader)
     : compiled_(std::make_unique<Compiled>()), reader_(reader) {
   // The time to compile grows faster than the length.
   if (reader_.spend(64 + text.size() * text.size() / 4)) {
-    compiled_->regex.assign(
-        text.begin(), text.end(),
-        boost::regex::no_except | boost::regex::no_mod_m | boost::regex::no_mod_s);
+    compiled_->regex.assign(text.begin(), text.end(), syntax);
   }
 }
 
 Pattern::~Pattern() = default;
+
+bool Pattern::is_valid(std::string_view text) {
+  return boost::regex(text.begin(), text.end(), syntax).status() == 0;
+}
 
 bool Pattern::is_found_in(std::string_view subject) const {
   if (compiled_->regex.empty() || !reader_.spend(4)) {

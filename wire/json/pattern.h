@@ -9,7 +9,7 @@
 namespace starling::json {
 
 // A search backtracks, so it counts against the steps of a reader, to which it keeps a reference.
-// An invalid pattern matches nothing, as in Redis.
+// An invalid pattern, which only a document can supply, matches nothing.
 class Pattern {
  public:
   Pattern(std::string_view text, Reader& reader);
@@ -17,6 +17,7 @@ class Pattern {
   Pattern& operator=(const Pattern&) = delete;
   ~Pattern();
 
+  [[nodiscard]] static bool is_valid(std::string_view text);
   [[nodiscard]] bool is_found_in(std::string_view subject) const;
 
  private:

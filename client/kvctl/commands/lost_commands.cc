@@ -36,7 +36,8 @@ int fail_without_lost(const Session& session, const Invocation& call) {
                            escaped_key(call.args.front()), call.args.size() > 1 ? "such " : ""),
        .where = session.where(),
        .cause = "there was no such conflict, or a later write has replaced both values",
-       .advice = "`kvctl conflicts` has the first 64 bytes of earlier ones"});
+       .advice = "`kvctl conflicts` has the first 64 bytes of earlier ones, and of those in JSON "
+                 "documents"});
 }
 
 // One map in the reply of CRDT.LOST.

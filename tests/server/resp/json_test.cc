@@ -53,7 +53,6 @@ TEST_CASE("paths select as in Redis") {
            {"$.items[?(!@.t && (@.on==true))].n", R"(["Ann"])"},
            {"$.items[?(@.on!=true)].n", R"(["bob","Al"])"},
            {R"($.items[?(@.n =~ "(?i)^[ab]\w\w$")].n)", R"(["Ann","bob"])"},
-           {R"($.items[?(@.n =~ "(")].n)", "[]"},
            {"$.items[?(@.n > 'B')].n", R"(["bob"])"},
            {"$.a[?(@>1)]", "[2,3]"},
            {"o.a", R"("x")"},
@@ -86,6 +85,10 @@ TEST_CASE("invalid JSON and invalid paths are refused with their position") {
         "-ERR JSON path error at position 5: unexpected character");
   CHECK(redis.ask("JSON.GET d $.a[?(@.b>") ==
         "-ERR JSON path error at position 11: the path ends too early");
+  CHECK(redis.ask(R"-(JSON.DEL d $[?(!(@=~"("))])-") ==
+        "-ERR JSON path error at position 13: invalid regular expression");
+  CHECK(redis.ask("JSON.GET d $[?(@=~'" + std::string(2049, 'a') + "')]")
+            .ends_with("regular expressions exceed 2048 bytes"));
   CHECK(redis.ask("EXISTS d") == "0");
 }
 
