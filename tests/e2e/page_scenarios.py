@@ -195,7 +195,11 @@ def scenario_page_with_data(lab):
         while "so far" in (found := eventually(lambda: "key" in (text := browser.text("#found")) and text, "the search pauses")):
             browser.click("#more")
         check_equal((found, len(browser.rows("#keys"))), ("350 keys.", 350), "the whole search")
+        for words in ("json-set", "doc", '{"name":"Ada"}'), ("rwset-add", "admins", "ada"), ("dwflag", "beta", "on"):
+            a.ok(*words)
         for text, row, value in (("rie", ["brief", "string", "2 h"], '"1"'), ("<img", [MARKUP, "string", "none"], MARKUP),
+                                 ("doc", ["doc", "json", "none"], "Ada"), ("admins", ["admins", "rwset", "none"], "ada"),
+                                 ("beta", ["beta", "dwflag", "none"], "beta"),
                                  (" +%", [r"\xff\x00 +%", "string", "none"], "binary value")):
             search(browser, text)
             eventually(lambda: browser.rows("#keys") == [row], f"the search for {text!r} finds {row}")
