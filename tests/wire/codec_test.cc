@@ -190,7 +190,7 @@ TEST_CASE("numbers outside their enum are refused") {
 
 // The node answers `unsupported`, and the library shows its message.
 TEST_CASE("commands and errors of later versions arrive as they are") {
-  for (const int code : {0, 4, 9, 29, 96, 9999, 65535}) {
+  for (const int code : {0, 4, 9, 39, 96, 9999, 65535}) {
     CAPTURE(code);
     Request request;
     request.commands.push_back({static_cast<CommandCode>(code), 0, "", {}, 0});
