@@ -21,8 +21,9 @@ std::string request_of(const std::vector<std::string>& words) {
 // member before it meets it.
 bool awaits_member(resp::Backend& backend) {
   bool may_write = true;
-  (void)backend.replica().run([&](replica::Transaction& tx) { may_write = tx.may_write_format_2(); },
-                              {.is_internal = true}, backend.now());
+  (void)backend.replica().run(
+      [&](replica::Transaction& tx) { may_write = tx.may_write_format_2(); }, {.is_internal = true},
+      backend.now());
   return !may_write;
 }
 
