@@ -106,7 +106,7 @@ Result<RedisReplies> KeyCopier::try_write(std::vector<RedisCommand> commands) {
   return allowed ? sides_.target.run(std::move(commands)) : std::unexpected(allowed.error());
 }
 
-Result<void> KeyCopier::write(std::vector<RedisCommand> commands) {
+Result<void> KeyCopier::write(const std::vector<RedisCommand>& commands) {
   const auto replies = all_replies(try_write(commands), commands);
   return replies ? Result<void>() : std::unexpected(replies.error());
 }
@@ -218,7 +218,7 @@ Result<void> KeyCopier::copy_some(std::span<const std::string> keys, Mode mode) 
       writes.push_back(std::move(*command));
     }
   }
-  return write(std::move(writes));
+  return write(writes);
 }
 
 // Requires that the entries of a stream are copied.
@@ -267,7 +267,7 @@ Result<void> KeyCopier::add_elements(const std::string& key, const std::string& 
                    : type == "hash" ? RedisCommand{"HSETNX", key, words[i], words[i + 1]}
                                     : RedisCommand{"ZADD", key, "NX", words[i + 1], words[i]});
   }
-  return write(std::move(adds));
+  return write(adds);
 }
 
 // ---------------------------------------------------------------- streams
@@ -307,7 +307,7 @@ Result<void> KeyCopier::copy_entries(const std::string& key, Mode mode) {
       RedisCommand& add = adds.emplace_back(RedisCommand{"XADD", key, entry_id_text(id)});
       add.insert(add.end(), fields.begin(), fields.end());
     }
-    auto done = write(std::move(removals));
+    auto done = write(removals);
     done = done ? add_entries(std::move(adds)) : done;
     if (!done || end == last_id) {
       return done;

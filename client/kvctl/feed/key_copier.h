@@ -57,7 +57,7 @@ class KeyCopier {
   [[nodiscard]] Result<void> add_entries(std::vector<RedisCommand> adds);
   [[nodiscard]] Result<void> add_elements(const std::string& key, const std::string& type);
   [[nodiscard]] Result<RedisReplies> try_write(std::vector<RedisCommand> commands);
-  [[nodiscard]] Result<void> write(std::vector<RedisCommand> commands);
+  [[nodiscard]] Result<void> write(const std::vector<RedisCommand>& commands);
 
   Sides sides_;
 };

@@ -256,8 +256,11 @@ Result<void> PrefixMirror::round() {
   if (done) {
     outage_.ended();
   }
-  if (done && scans_ > 0 && (scans_ -= scans_ended) == 0) {
-    print_note(globals_, subject_, "all keys are compared");
+  if (done && scans_ > 0) {
+    scans_ -= scans_ended;
+    if (scans_ == 0) {
+      print_note(globals_, subject_, "all keys are compared");
+    }
   }
   std::this_thread::sleep_for(done && pauses ? plan_.interval : 0ms);
   return done;

@@ -30,7 +30,7 @@ class TruncationPoints {
     }
     marks_.push_back({position, std::move(applied), time_us});
     if (marks_.size() > most_marks) {  // truncations then take larger steps, of about equal times
-      const auto span = [](auto mark) { return mark[1].time_us - mark[-1].time_us; };
+      const auto span = [](const auto& mark) { return mark[1].time_us - mark[-1].time_us; };
       auto densest = marks_.begin() + 1;
       for (auto mark = densest; mark + 1 != marks_.end(); ++mark) {
         densest = span(mark) < span(densest) ? mark : densest;
