@@ -508,9 +508,10 @@ std::uint64_t Server::disk_bytes(std::string_view directory) const {
 
 std::string Server::metrics() const {
   constexpr auto longest_age = 250ms;  // of the numbers of a page (StatusBoard::fresh)
-  std::this_thread::sleep_until(page_asked_at_ + longest_age + 10ms);
-  page_asked_at_ = SteadyClock::now();
-  return http_body(http_, "/metrics");
+  std::this_thread::sleep_until(page_read_at_ + longest_age);
+  std::string page = http_body(http_, "/metrics");
+  page_read_at_ = SteadyClock::now();  // the node may have taken its numbers just now
+  return page;
 }
 
 double metric_in(const std::string& page, std::string_view name) {

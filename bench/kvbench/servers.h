@@ -148,7 +148,7 @@ class Server {
   std::uint16_t http_ = 0;
   std::string client_;
   std::string peer_;
-  mutable std::chrono::steady_clock::time_point page_asked_at_;
+  mutable std::chrono::steady_clock::time_point page_read_at_;
 };
 
 // After this call SIGINT, SIGTERM and SIGHUP first clear the nursery and then end the program.
