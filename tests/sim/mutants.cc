@@ -14,7 +14,7 @@
 namespace starling::sim {
 namespace {
 
-constexpr std::array all = {
+constexpr auto all = std::to_array<Mutant>({
     // crdt, the gate, entries
     Mutant{"lww_drop", "a register keeps only the latest of concurrent values", "", 50},
     Mutant{"oblivious_counter", "a reset forgets how much it has taken away", "", 50},
@@ -480,7 +480,7 @@ constexpr std::array all = {
            "member_behind_part", 0},
     Mutant{"claim_before_sync", "a claim is published before it is on the disk",
            "power_cut_after_part", 0},
-};
+});
 
 // A process runs at most one mutant, which is set before the cluster is created.
 std::string active;
