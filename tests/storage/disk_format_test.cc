@@ -202,6 +202,38 @@ const Format format_4{
     true,
 };
 
+// JSON documents and the remove-wins types are part of format 4, too.
+const Format format_4_of_types{
+    STARLING_GOLDEN "/disk_format_4_types.txt",
+    {},
+    {
+        R"(JSON.SET small $ {"z":[1,2.5,null,true],"a":{"text":"x"},"n":9007199254740993})",
+        "JSON.NUMINCRBY small $.n 2",
+        "JSON.ARRINSERT small $.z 1 {}",
+        "JSON.SET small $.later false",
+        "JSON.DEL small $.a.text",
+        R"(JSON.SET large $ {"n":1,"long":")" + std::string(1024, 'x') + R"("})",
+        "CRDT.RWADD set a b c",
+        "CRDT.DWENABLE on",
+        "CRDT.DWENABLE off",
+    },
+    {
+        "JSON.NUMINCRBY large $.n 0.5",
+        "JSON.ARRAPPEND small $.z []",
+        "CRDT.RWREM set b",
+        "CRDT.DWDISABLE off",
+    },
+    {
+        "JSON.GET small",
+        "JSON.GET large $.n",
+        "JSON.STRLEN large $.long",
+        "CRDT.RWMEMBERS set",
+        "CRDT.DWGET on",
+        "CRDT.DWGET off",
+    },
+    true,
+};
+
 // One line for each stored item: its kind, its name and its bytes.
 using Lines = std::vector<std::vector<std::string>>;
 
@@ -363,6 +395,12 @@ TEST_CASE("what earlier versions have written in format 2 is read, and means the
 TEST_CASE("key rows are written and read as the bytes of format 4") {
   check_written(format_4);
   check_read(format_4);
+}
+
+TEST_CASE(
+    "JSON documents and the remove-wins types are written and read as the bytes of format 4") {
+  check_written(format_4_of_types);
+  check_read(format_4_of_types);
 }
 
 }  // namespace
