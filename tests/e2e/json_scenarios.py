@@ -80,6 +80,7 @@ def scenario_a_conflict_is_explained(lab):
         line, = json.loads(node.ok("conflicts", "d", "-o", "json"))["conflicts"]
         check_equal((line["path"], {line["lost"]["value"], line["won"]["value"]}),
                     ("$.users[0].address", {'{"city":"Oslo"}', '{"zip":7}'}), "the line of the journal")
+        check_contains(line["sentence"], f"lost to {line['won']['value']} by", "JSON text without further quotes")
         check_contains(node.ok("why", "d", "$..address"), "neither had seen the other", "kvctl why")
     check_contains(b.ok("why", "d", ".n"), "$.n is 6, set to 1 by a", "the number")
     check_contains(str(ask(b, "CRDT.WHY d $.n")), "5 was added to it by a", "the increment")

@@ -109,7 +109,11 @@ std::string told(const Conflict& conflict, const NodeName& name_of) {
   } else if (conflict.cell.cell.kind() == CellKind::list_element) {
     what = "an element of " + what;  // the position means nothing to people
   }
-  const auto value = [](const ConflictSide& side) { return shown(side.preview, side.size); };
+  const auto value = [&](const ConflictSide& side) {
+    const bool is_json = conflict.cell.cell.kind() == CellKind::json_root && is_utf8(side.preview);
+    return is_json ? side.preview + (side.size > side.preview.size() ? "…" : "")
+                   : shown(side.preview, side.size);
+  };
   const std::string lost_by = writer(conflict.lost, name_of);
   const std::string won_by = writer(conflict.won, name_of);
   std::string told;
