@@ -33,6 +33,7 @@ NEVER_COMPARED = {"swapdb", "object|refcount"}
 # Here they have the option WITHSCORE of Redis 7.2.
 _AS_IN_REDIS_7_0 = {name: {"arity": 3, "arguments": "key member"} for name in ("zrank", "zrevrank")}
 _AS_IN_REDIS_7_0 |= {"set": {"arguments": "key value [NX|XX] [GET] [EX s|PX ms|EXAT s|PXAT ms|KEEPTTL]"},
+                     "hscan": {"arguments": "key cursor [MATCH pattern] [COUNT count]"},
                      "bitop": {"arguments": "AND|OR|XOR|NOT destkey key [key ...]"}}
 # Scripts may call them, as in Redis 7.2.
 _NOSCRIPT_IN_7_0 = {"blpop", "brpop", "blmove", "brpoplpush", "bzpopmin", "bzpopmax"}
@@ -45,7 +46,7 @@ _WITH_OPTION = {
     "client|kill": "CLIENT KILL ? none", "client|list": "CLIENT LIST ? none",
 }
 # These work, or are values of another option.
-_NO_OPTIONS = {"M", "KM", "FT", "MI", "YES", "NO", "SLAVE", "PRIMARY", "NOVALUES", "KEEPREF"}
+_NO_OPTIONS = {"M", "KM", "FT", "MI", "YES", "NO", "SLAVE", "PRIMARY", "KEEPREF"}
 # Redis answers these with an error: its memory policy is not LFU, it has no users, no functions, no running scripts and no
 # cluster mode.
 ALWAYS_AN_ERROR = {"object|freq", "auth", "acl|load", "acl|save", "asking", "readonly", "readwrite", "script|kill", "function|kill"} | {

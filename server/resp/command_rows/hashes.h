@@ -44,7 +44,7 @@ inline constexpr CommandInfo hash_rows[] = {
      "key [count [WITHVALUES]]"},
     {"hscan", -3, readonly, 1, 1, 1, Group::hash, "2.8.0",
      "The fields of a hash with their values, in portions", ReplyShape::scan, {},
-     "key cursor [MATCH pattern] [COUNT count]"},
+     "key cursor [MATCH pattern] [COUNT count] [NOVALUES]"},
     {"hset", -4, write | denyoom | fast, 1, 1, 1, Group::hash, "2.0.0",
      "Sets fields and returns the number of new ones", ReplyShape::integer, {},
      "key field value [field value ...]"},
