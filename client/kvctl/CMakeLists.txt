@@ -125,7 +125,9 @@ starling_library(starling_cli
     export/export_redis.cc
     export/redis_target.cc
     feed/broker.cc
+    feed/copy_sides.cc
     feed/key_copier.cc
+    feed/key_parts.cc
     feed/mirror_command.cc
     feed/mqtt_bridge.cc
     feed/mqtt_command.cc

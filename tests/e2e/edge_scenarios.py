@@ -221,6 +221,40 @@ def scenario_flush_with_adopt_and_large_values(lab):
         eventually(lambda: ask(edge, "TTL", "catalog:h") > 0, "its TTL arrives")
 
 
+def scenario_keys_beyond_the_limits(lab):
+    """keys whose dumps exceed --max-value, or even the limit of a reply, are copied, repaired and adopted"""
+    limits = "--max-value", "64K", "--output-limit", "8M"
+    hub, edge = lab.node("hub", *limits), lab.node("edge", *limits)
+    chance, later = random.Random(1), int(time.time() + 3600) * 1000
+    short, long = ([chance.randbytes(size).hex() for _ in range(count)] for size, count in ((50, 2000), (30_000, 120)))
+    run_all(edge, "JSON.SET shop:json $ []", *(("JSON.ARRAPPEND", "shop:json", "$", f'"{text}"') for text in long[:3]))
+    for line in "HSET shop:h # ?", "SADD shop:set ?", "ZADD shop:z # ?", "RPUSH shop:l ?", "CRDT.RWADD shop:rw ?":
+        run_all(edge, *(line.replace("#", str(number)).replace("?", text) for number, text in enumerate(short)))
+    for line in "HSET shop:wide:h # ?", "RPUSH shop:wide:l ?", "XADD shop:wide:x 1-# f ?":
+        run_all(edge, *(line.replace("#", str(number)).replace("?", text) for number, text in enumerate(long)))
+    run_all(edge, f"HPEXPIREAT shop:h {later} FIELDS 1 7", *(f"PEXPIREAT shop:{key} {later}" for key in ("z", "l", "json", "wide:h")))
+    check_contains(str(ask(edge, "DUMP", "shop:wide:h")), "ask for less", "a dump beyond the limit of a reply")
+
+    def digest(node):
+        reads = ("HGET shop:wide:h #", "LINDEX shop:wide:l #", "XRANGE shop:wide:x 1-# 1-#")
+        wide = [run_all(node, *(read.replace("#", str(number)) for read in reads)) for number in range(len(long) + 1)]
+        found = {**contents([node], "shop:[^w]"), "wide": (wide, round(ask(node, "PEXPIRETIME", "shop:wide:h") / 1000))}
+        return {key: hash(str(value)) for key, value in found.items()}
+
+    expected, once = digest(edge), ("mirror", "--hub", addresses(hub), "--up", "shop:", "--once")
+    edge.ok(*once)
+    check_equal(digest(hub), expected, "the first copy")
+    run_all(hub, "HSET shop:h 1 wrong extra 1", "HPERSIST shop:h FIELDS 1 7", "SPOP shop:set 5", "SADD shop:set extra", "DEL shop:z",
+            "SET shop:z text", "LSET shop:l 1500 wrong", "CRDT.RWADD shop:rw extra", f"CRDT.RWREM shop:rw {short[9]}",
+            "JSON.ARRPOP shop:json", "HDEL shop:wide:h 5", "LPUSH shop:wide:l extra", "XDEL shop:wide:x 1-5")  # fmt: skip
+    edge.ok(*once)
+    check_equal(digest(hub), expected, "the repaired copy")
+
+    run_all(edge, "FLUSHALL", ("RPUSH", "shop:l", *short[:300]), f"HSET shop:h 1 {short[1]}")  # as after a kill during --adopt
+    edge.ok(*once, "--adopt")
+    check_equal((digest(edge), digest(hub)), (expected, expected), "both sides after --adopt")
+
+
 def scenario_the_unit_with_tls_and_a_user(lab):
     """the manual's user, certificate and unit mirror both prefixes, and that user reaches no other key"""
     need_program("systemd-analyze", "systemd")

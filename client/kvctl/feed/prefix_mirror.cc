@@ -9,20 +9,24 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/feed/key_copier.h"
 
 namespace starling::cli {
 namespace {
 
 using namespace std::chrono_literals;
 
+// The bounds of one round.
+constexpr int most_pages = 64;
+constexpr std::size_t enough_changes = 1000;
+
 // Waits for a first change, and adds the pages that follow at once.
 Result<std::vector<KeyChange>> gather_changes(Watch& watch, std::chrono::milliseconds timeout) {
-  constexpr int most_pages = 64;
-  constexpr std::size_t enough = 1000;
   constexpr std::size_t enough_bytes = 1u << 20;
   std::vector<KeyChange> all;
   std::size_t bytes = 0;
-  for (int page = 0; page < most_pages && all.size() < enough && bytes < enough_bytes; ++page) {
+  for (int page = 0; page < most_pages && all.size() < enough_changes && bytes < enough_bytes;
+       ++page) {
     auto changes = watch.next(page == 0 ? timeout : 0ms);
     if (!changes) {
       return changes;
@@ -199,7 +203,7 @@ Result<bool> PrefixMirror::copy_has_keys() {
 Result<void> PrefixMirror::adopt() {
   Watch hub = watch(copy_client_);
   Watch edge = watch(edge_);
-  KeyCopier copier({hub, edge, edge_, globals_.db, [] { return Result<void>(); }});
+  const CopySides sides{hub, edge, edge_, globals_.db, [] { return Result<void>(); }};
   for (bool is_synced = false; !is_synced;) {
     auto changes = hub.next(0ms);
     if (!changes) {
@@ -209,7 +213,7 @@ Result<void> PrefixMirror::adopt() {
     is_synced = take_marks(*changes, KeyChange::Kind::synced) > 0;
     std::set<std::string> keys;
     std::ranges::transform(*changes, std::inserter(keys, keys.end()), &KeyChange::key);
-    if (auto completed = copier.complete(keys); !completed) {
+    if (auto completed = copy_keys(sides, keys, CopyMode::complete); !completed) {
       return completed;
     }
   }
@@ -229,26 +233,22 @@ Result<void> PrefixMirror::compare_all() {
 Result<void> PrefixMirror::round() {
   const bool may_wait = owner_.is_caught_up() && copy_.is_caught_up() && !plan_.is_once;
   auto of_owner = gather_changes(owner_, may_wait ? 1000ms : 0ms);
-  auto of_copy = of_owner ? gather_changes(copy_, 0ms) : of_owner;
+  auto of_copy = of_owner ? gather_copy() : std::unexpected(of_owner.error());
   if (!of_copy) {
     return std::unexpected(of_copy.error());
   }
   const bool has_reset = take_marks(*of_owner, KeyChange::Kind::reset) > 0;
-  if (has_reset != (take_marks(*of_copy, KeyChange::Kind::reset) > 0)) {
+  if (has_reset != of_copy->has_reset) {
     print_note(globals_, subject_, "a feed has expired or was flushed; comparing all keys");
     return compare_all();
   }
-  if (has_reset) {
-    scans_ = 2;
-    echoes_.clear();
-  }
-  const int scans_ended = take_marks(*of_owner, KeyChange::Kind::synced) +
-                          take_marks(*of_copy, KeyChange::Kind::synced);
-  const bool has_changes = !of_owner->empty() || !of_copy->empty();
+  scans_ = has_reset ? 2 : scans_;
+  const int scans_ended = take_marks(*of_owner, KeyChange::Kind::synced) + of_copy->scans_ended;
+  const bool has_changes = !of_owner->empty() || of_copy->has_changes;
   const bool is_caught_up = owner_.is_caught_up() && copy_.is_caught_up();
   is_idle_ = is_caught_up && !has_changes;
   const bool pauses = is_caught_up && !of_owner->empty() && !plan_.is_once;
-  auto done = settle(std::move(*of_owner), *of_copy);
+  auto done = settle(std::move(*of_owner), std::move(of_copy->other_keys));
   if (done && (has_changes || scans_ended > 0 || plan_.is_once ||
                std::chrono::steady_clock::now() > stored_at_ + 10s)) {
     done = store_cursors();
@@ -266,19 +266,41 @@ Result<void> PrefixMirror::round() {
   return done;
 }
 
-Result<void> PrefixMirror::settle(Changes of_owner, const Changes& of_copy) {
-  std::set<std::string> unsettled = echoes_.other_keys(of_copy);
-  if (copy_.is_caught_up()) {
-    echoes_.clear();
+// The repair of a large key comes back in many pages. One comparison should cover all of them.
+Result<PrefixMirror::CopyChanges> PrefixMirror::gather_copy() {
+  constexpr int most_pages_of_repairs = 64 * most_pages;
+  CopyChanges all;
+  for (int page = 0; page < (all.other_keys.empty() ? most_pages : most_pages_of_repairs) &&
+                     all.other_keys.size() < enough_changes;
+       ++page) {
+    auto changes = copy_.next(0ms);
+    if (!changes) {
+      return std::unexpected(changes.error());
+    }
+    if (take_marks(*changes, KeyChange::Kind::reset) > 0) {
+      all.has_reset = true;
+      echoes_.clear();
+    }
+    all.scans_ended += take_marks(*changes, KeyChange::Kind::synced);
+    all.has_changes = all.has_changes || !changes->empty();
+    all.other_keys.merge(echoes_.other_keys(*changes));
+    if (copy_.is_caught_up()) {
+      echoes_.clear();
+      break;
+    }
   }
+  return all;
+}
+
+Result<void> PrefixMirror::settle(Changes of_owner, std::set<std::string> unsettled) {
   for (KeyChange& change : of_owner) {
     using enum KeyChange::Kind;
     change.kind = scans_ > 0 && change.kind == set ? read : change.kind;  // it may be equal
   }
   echoes_.expect(of_owner);
-  KeyCopier copier({owner_, copy_, copy_client_, globals_.db, [this] { return check_state(); }});
-  const auto applied = copier.apply(of_owner, unsettled);
-  return applied ? copier.equalize(unsettled) : applied;
+  const CopySides sides{owner_, copy_, copy_client_, globals_.db, [this] { return check_state(); }};
+  const auto copied = copy_changes(sides, of_owner, unsettled);
+  return copied ? copy_keys(sides, unsettled, CopyMode::equalize) : copied;
 }
 
 // ---------------------------------------------------------------- the cursors

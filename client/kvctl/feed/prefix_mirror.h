@@ -4,12 +4,14 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include <starling/client.h>
+
 #include "client/kvctl/feed/echoes.h"
-#include "client/kvctl/feed/key_copier.h"
 #include "client/kvctl/feed/service.h"
 
 namespace starling::cli {
@@ -48,6 +50,12 @@ class PrefixMirror {
 
  private:
   using Changes = std::vector<KeyChange>;
+  struct CopyChanges {
+    bool has_reset = false;
+    bool has_changes = false;
+    int scans_ended = 0;
+    std::set<std::string> other_keys;  // whose changes are no echoes
+  };
 
   [[nodiscard]] Result<void> resume();
   [[nodiscard]] Result<void> begin();
@@ -58,7 +66,8 @@ class PrefixMirror {
   [[nodiscard]] Result<void> adopt();
   [[nodiscard]] Result<void> compare_all();
   [[nodiscard]] Result<void> round();
-  [[nodiscard]] Result<void> settle(Changes of_owner, const Changes& of_copy);
+  [[nodiscard]] Result<CopyChanges> gather_copy();
+  [[nodiscard]] Result<void> settle(Changes of_owner, std::set<std::string> unsettled);
   [[nodiscard]] Result<void> store_cursors();
   [[nodiscard]] Result<void> check_state();
   [[nodiscard]] Watch watch(Client& side, std::string cursor = {}) const;

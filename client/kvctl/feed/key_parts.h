@@ -1,0 +1,18 @@
+// Compares one key part by part, and writes only the parts that differ. So its size does not
+// matter.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "client/kvctl/feed/copy_sides.h"
+
+namespace starling::cli {
+
+// `type` is as TYPE answers.
+[[nodiscard]] bool has_parts(std::string_view type);
+// The key of the target must have this type, or none. Its expiry time is left to the caller.
+[[nodiscard]] Result<void> copy_parts(const CopySides& sides, const std::string& key,
+                                      const std::string& type, CopyMode mode);
+
+}  // namespace starling::cli
