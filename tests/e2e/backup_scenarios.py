@@ -15,7 +15,7 @@ import threading
 import time
 
 import native
-from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, check_in_time, cut_off, eventually, run_kvctl
+from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, check_in_time, cut_off, eventually, freeze, run_kvctl
 from relay import arrivals, relay
 from resp_client import OK, Connection, is_error
 
@@ -493,7 +493,7 @@ def scenario_node_goes_away(lab):
     file, partial = backup_into(a, lab.path / "x.backup"), lab.path / ".slow.backup.partial"
     with running_kvctl([a.doors["client"], b.doors["client"]], "backup", lab.path / "slow.backup", "--rate", "1") as kvctl:
         eventually(lambda: partial.exists() and partial.stat().st_size > 1000, "the backup has begun")
-        a.process.send_signal(signal.SIGSTOP)
+        freeze(a.process)
         check_contains(next_message(kvctl), "no answer from the node a yet", "a backup of a stopped node")
         a.kill()
         check_contains(next_message(kvctl), "the node became unreachable during the backup", "a backup of a killed node")

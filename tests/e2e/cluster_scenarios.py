@@ -8,7 +8,7 @@ import threading
 import time
 
 import native
-from harness import Failed, check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, free_address
+from harness import Failed, check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, free_address, freeze
 from resp_scenarios import speaks
 
 
@@ -170,7 +170,7 @@ def scenario_a_copy_whose_entries_are_not_accepted(lab):
     """`wait converged` fails for as long as a connected process has entries that this node does not accept"""
     a = lab.node("a")
     a.ok("set", "before", "v")
-    a.process.send_signal(signal.SIGSTOP)
+    freeze(a.process)
     shutil.copytree(a.data, lab.path / "copy")
     a.process.send_signal(signal.SIGCONT)
     copy = lab.node("copy", data=lab.path / "copy")
@@ -226,7 +226,7 @@ def scenario_a_member_that_died(lab):
 
     b.start()
     eventually(lambda: a.metric_of("b", "connected") == 1, "b is back")
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     try:
         eventually(lambda: f"({b.doors['peer']}: it has been silent for" in a.http("/health")[1], "a says that b hangs")
     finally:
@@ -361,7 +361,7 @@ def scenario_session_tokens(lab):
 def scenario_stop_and_continue(lab):
     """a node that was frozen for a while catches up; the others notice and go on"""
     a, b = lab.cluster("a", "b")
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     for i in range(50):
         a.ok("incr", "k")
     eventually(lambda: a.status()["members"][0]["state"] == "down", "a notices that b is silent")

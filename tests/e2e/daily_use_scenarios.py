@@ -6,7 +6,7 @@ import signal
 import stat
 
 from certificates import Authority
-from harness import check, check_contains, check_equal, cut_off, run_kvctl, tls_environment
+from harness import check, check_contains, check_equal, cut_off, freeze, run_kvctl, tls_environment
 from resp_client import is_error
 from shards import ShardedCluster, ask
 from terminal import Terminal
@@ -64,7 +64,7 @@ def scenario_users_of_all_shards(lab):
 def scenario_members_before_digests(lab):
     """status prints the members while a stopped member delays the digests, and the digests afterwards"""
     a, b = lab.cluster("a", "b", flags=["--peer-timeout-ms", "60000"])
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     try:
         with Terminal(a, "--timeout", "60s", "status") as terminal:
             check(b"digest" not in terminal.until(b"this node"), "a digest before the members")

@@ -11,7 +11,7 @@ import time
 
 import expected_state
 from busy_clients import BusyClients
-from harness import BIN, ROOT, Skip, check, check_equal, count_up, eventually, read_ndjson
+from harness import BIN, ROOT, Skip, check, check_equal, count_up, eventually, freeze, read_ndjson
 
 PACKAGES = 60_000  # at least
 KILLS = 5
@@ -62,7 +62,7 @@ def scenario_package_lists(lab):
             peak = max(peak, victim.peak_memory_mib())
             victim.kill()
             if victim is two:  # or the import could end during this start
-                importer.send_signal(signal.SIGSTOP)
+                freeze(importer)
             victim.start()
             importer.send_signal(signal.SIGCONT)
         complaints = importer.communicate(timeout=240)[1]

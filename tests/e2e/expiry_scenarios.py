@@ -4,7 +4,7 @@ import pathlib
 import signal
 import time
 
-from harness import Skip, check, check_equal, check_in_time, count_up, cut_off, eventually
+from harness import Skip, check, check_equal, check_in_time, count_up, cut_off, eventually, freeze
 from resp_scenarios import speaks
 
 HOUR = 3600
@@ -129,7 +129,7 @@ def scenario_renewed_without_a_node(lab):
     """a node that was frozen, down or cut off while the deadlines of keys moved deletes none of them"""
     a, b = lab.cluster("a", "b")
     faults = {
-        "frozen": (lambda: b.process.send_signal(signal.SIGSTOP), lambda: b.process.send_signal(signal.SIGCONT)),
+        "frozen": (lambda: freeze(b.process), lambda: b.process.send_signal(signal.SIGCONT)),
         "down": (b.stop, b.start),
         "cut off": (lambda: b.ok("partition"), lambda: b.ok("heal")),
     }
@@ -164,7 +164,7 @@ def scenario_old_hello(lab):
         on_b.send([[b"SET", key, b"v", b"PXAT", b"%d" % deadline] for key in keys])
         check_equal([on_b.read() for _ in keys], [(b"+", b"OK")] * len(keys), "what b says")
         a.wait_converged()
-        b.process.send_signal(signal.SIGSTOP)
+        freeze(b.process)
         try:
             time.sleep(5.5)  # a has given up the link and dialled again
             on_a.send([[b"PERSIST", key] for key in keys])

@@ -17,7 +17,7 @@ import time
 from certificates import Authority
 from deploy_scenarios import container_of, manifests
 from harness import (
-    BIN, PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address,
+    BIN, PATIENCE, ROOT, Failed, Skip, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, freeze,
     need_program, need_redis_py, need_root,
 )  # fmt: skip
 from node_client_scenarios import installed
@@ -230,7 +230,7 @@ def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
         eventually(lambda: count_up(nodes[0]) == 2, "the killed node is back")
         if after_hang:
             for node in nodes[1:]:  # the clients are at one of these
-                node.process.send_signal(signal.SIGSTOP)
+                freeze(node.process)
             pauses = {name: client.pause_until_it_goes_on(after_hang) for name, client in clients.items()}
             remarks.append(f"pauses after a hang: {pauses}")
     finally:
@@ -356,7 +356,7 @@ def scenario_a_cut_cable(lab):
                                   text=True)  # fmt: skip
         try:
             for number in range(50):
-                client.send_signal(signal.SIGSTOP)  # so that it notices the next line and the cut at the same moment
+                freeze(client)  # so that it notices the next line and the cut at the same moment
                 print(f"{name} {number}", file=client.stdin, flush=True)
                 if number > 0:
                     cable.cut()
@@ -404,9 +404,8 @@ def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
         given_up, patient = Connection(node.doors["resp"], 2), Connection(node.doors["resp"], 2)
         for connection in (given_up, patient):
             check_equal(connection.ask(b"SET", b"k", b"first"), OK, "a write before the freeze")
-        node.process.send_signal(signal.SIGSTOP)
+        freeze(node.process)
         try:
-            os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
             given_up.send([[b"SET", b"k", b"late"]])
             patient.send([[b"SET", b"other", b"late"]])
             time.sleep(0.7)

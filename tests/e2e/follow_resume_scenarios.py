@@ -1,12 +1,11 @@
 """import --follow ends at a bad moment, or another import comes between two runs. Each change must count once."""
 
 import shutil
-import os
 import signal
 import threading
 
 from follow_scenarios import Follower, client, source
-from harness import check_contains, check_equal, count_up, eventually, need_redis_py
+from harness import check_contains, check_equal, count_up, eventually, freeze, need_redis_py
 from redis_contents import Door
 from relay import arrivals, relay
 
@@ -68,7 +67,7 @@ def scenario_a_new_copy_after_half_of_a_transaction(lab):
         there.config_set("repl-backlog-size", 16384)
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
-        follower.process.send_signal(signal.SIGSTOP)
+        freeze(follower.process)
         there.eval("for i = 1, 3000 do redis.call('INCR', 'n') redis.call('SET', 'pad', string.rep('x', 10000)) end", 0)
         there.ping()  # the first part has left by now
         there.execute_command("CLIENT", "KILL", "TYPE", "replica")
@@ -201,8 +200,7 @@ def scenario_a_run_that_has_stood_still(lab):
         there.set("n", 0)
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
-        follower.process.send_signal(signal.SIGSTOP)
-        os.waitid(os.P_PID, follower.process.pid, os.WSTOPPED)  # until then it could still apply the next change
+        freeze(follower.process)
         there.incrby("n", 5)
         for key in a.ok("scan", "--db", "254").splitlines():
             if key.startswith("follow now"):

@@ -8,7 +8,7 @@ import subprocess
 import threading
 import time
 
-from harness import BIN, TooLate, check, check_contains, check_equal, eventually, free_address, need_redis_py
+from harness import BIN, TooLate, check, check_contains, check_equal, eventually, free_address, freeze, need_redis_py
 from relay import arrivals, relay
 
 RATE = 5000  # writes a second
@@ -273,7 +273,7 @@ def scenario_a_source_that_restarts(lab):
         there.mset({f"key:{i}": i for i in range(100)})
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
-        follower.process.send_signal(signal.SIGSTOP)
+        freeze(follower.process)
         redis.restart()
         there.config_set("repl-diskless-sync-delay", 20)
         there.set("late", 1)

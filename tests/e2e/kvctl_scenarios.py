@@ -11,7 +11,7 @@ import threading
 import time
 
 from harness import BIN, PATIENCE, PIPE_PATIENCE, TooLate, check, check_contains, check_equal, check_in_time, eventually, free_address
-from harness import Failed, read_ndjson, run_kvctl
+from harness import Failed, freeze, read_ndjson, run_kvctl
 from resp_client import Connection, is_error
 from terminal import Terminal
 
@@ -57,7 +57,7 @@ def scenario_exit_codes(lab):
     with silent_server(says=b"SSH-2.0-nobody\r\n") as address:
         done = run_kvctl("-n", address, "-t", "30s", "get", "k")
         check_equal(done.returncode, 4, f"a server that says something else: {done.stderr}")
-    a.process.send_signal(signal.SIGSTOP)
+    freeze(a.process)
     said = a.fails(5, "get", "text", "-t", "500ms")
     a.process.send_signal(signal.SIGCONT)
     check_contains(said, "handshake timed out", "of a node that is stuck")
@@ -90,7 +90,7 @@ def scenario_not_converged(lab):
     """wait converged gives up with exit code 6 and names who lags"""
     a, b = lab.cluster("a", "b")
     a.ok("wait", "converged")
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     a.ok("set", "k", "v")
     said = a.fails(6, "wait", "converged", "--timeout", "1s")
     check_contains(said, "b", "who lags")
@@ -505,7 +505,7 @@ def scenario_heal_and_wait(lab):
     for i in range(5):
         a.ok("partition")
         b.ok("set", "k", str(i))
-        b.process.send_signal(signal.SIGSTOP)  # a slow answer to the first hello
+        freeze(b.process)  # a slow answer to the first hello
         threading.Timer(0.2, b.process.send_signal, [signal.SIGCONT]).start()
         a.ok("heal")
         check_equal(re.sub(r"\d+ ms", "N ms", a.ok("wait", "converged")), "converged after N ms: a, b", "wait converged")
@@ -628,7 +628,7 @@ def scenario_first_node_hangs(lab):
     """kvctl -n A,B goes to B in time if A hangs"""
     a, b = lab.node("a"), lab.node("b")
     b.ok("set", "k", "of b")
-    a.process.send_signal(signal.SIGSTOP)
+    freeze(a.process)
     try:
         done = run_kvctl("-n", f"{a.doors['client']},{b.doors['client']}", "--timeout", "4s", "get", "k")
     finally:

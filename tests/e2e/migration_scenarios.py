@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 
-from harness import BIN, check, check_contains, check_equal, eventually, free_address, need_redis_py
+from harness import BIN, check, check_contains, check_equal, eventually, free_address, freeze, need_redis_py
 
 # With each of these settings Redis encodes the same values differently, in memory and so in dump files.
 FORMS = {
@@ -357,7 +357,7 @@ def scenario_deadlines_stay_while_the_import_waits(lab):
             running = subprocess.Popen([BIN / "kvctl", "-n", a.doors["client"], *command], stderr=subprocess.DEVNULL)
             eventually(target.dbsize, "the transfer has begun", step=0.001)
             for process in (a.process, running, redis.process) * 2:
-                process.send_signal(signal.SIGSTOP)
+                freeze(process)
                 time.sleep(0.7)
                 process.send_signal(signal.SIGCONT)
                 time.sleep(0.005)

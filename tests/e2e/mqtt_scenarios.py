@@ -7,7 +7,7 @@ import time
 from certificates import Authority
 from failover_scenarios import connects
 from feeds import Service, addresses, run_all
-from harness import PATIENCE, check, check_contains, check_equal, eventually, free_address, need_program
+from harness import PATIENCE, check, check_contains, check_equal, eventually, free_address, freeze, need_program
 from shards import ask
 
 INBOUND = "--keys", "sensors/#", "--streams", "alerts/+", "--key-prefix", "in:"
@@ -76,7 +76,7 @@ def scenario_messages_are_stored(lab):
             bridge.start()
             eventually(lambda: alerts(node) == [b"1", b"2", b"3"], "the broker delivers both again")
 
-            node.process.send_signal(signal.SIGSTOP)
+            freeze(node.process)
             for number in range(4, 8):
                 broker.publish("alerts/door", b"%d" % number)
             node.process.send_signal(signal.SIGCONT)

@@ -8,7 +8,7 @@ import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import PATIENCE, check, check_contains, check_equal, eventually, need_program, run_kvctl
+from harness import PATIENCE, check, check_contains, check_equal, eventually, freeze, need_program, run_kvctl
 from resp_client import Connection, encoded, is_error
 
 # A command that takes the node about a millisecond, with a short reply.
@@ -188,7 +188,7 @@ def scenario_kvctl_leaves_nodes_that_do_not_serve(lab):
     check_contains(run_kvctl("-n", nodes, "set", "k", "w").stderr, "CLIENT PAUSE", "a write that every node refuses")
     try:
         for node in (a, b):
-            node.process.send_signal(signal.SIGSTOP)
+            freeze(node.process)
         check_equal(run_kvctl("-n", nodes, "-t", "9s", "get", "k").stdout, "v\n", "a read past two nodes that hang")
     finally:
         for node in (a, b):

@@ -6,7 +6,7 @@ import shutil
 import signal
 
 from browser import ENTER, TAB, Browser
-from harness import check, check_contains, check_equal, eventually
+from harness import check, check_contains, check_equal, eventually, freeze
 from resp_client import Connection
 from shards import ShardedCluster, ask
 from terminal import Terminal
@@ -128,7 +128,7 @@ def scenario_page_claims_only_what_it_knows(lab):
         check_equal(links_in(browser), ["a – b: down", "a – c: down", "b – c: unknown"], "the links")
         check_equal([row[3] for row in browser.rows("#members")], ["unknown"] * 3, "the lags")
 
-        a.process.send_signal(signal.SIGSTOP)
+        freeze(a.process)
         try:
             browser.shows("#state", "The figures below are those of")
             browser.keep("silent")

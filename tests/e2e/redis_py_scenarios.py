@@ -9,7 +9,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from an_application import error_of, steps, steps_with_any_bytes
-from harness import check, check_equal, count_up, cut_off, eventually, need_redis_py
+from harness import check, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
 from resp_client import Connection
 from semantics_scenarios import converge
 
@@ -311,7 +311,7 @@ def scenario_a_publisher_waits_for_a_peer(lab):
             pipe.execute()
 
     with ThreadPoolExecutor(1) as pool:
-        b.process.send_signal(signal.SIGSTOP)
+        freeze(b.process)
         published = pool.submit(publish_all)
         eventually(lambda: int(on_a.info("commandstats").get("cmdstat_publish", {"calls": 0})["calls"]) > 50, "the queue to b is long")
         time.sleep(0.1)
@@ -319,7 +319,7 @@ def scenario_a_publisher_waits_for_a_peer(lab):
         check_equal([int(listener.read()[2].split()[0]) for _ in range(400)], list(range(400)), "the messages at b")
         published.result()
 
-    b.process.send_signal(signal.SIGSTOP)
+    freeze(b.process)
     try:
         publish_all()
         eventually(lambda: a.metrics()["starling_messages_dropped_total"] > 0, "messages for the peer that hangs are dropped")

@@ -7,7 +7,7 @@ import tarfile
 
 from current_writes import library
 from follow_scenarios import Follower
-from harness import BIN, check, check_contains, check_equal, eventually
+from harness import BIN, check, check_contains, check_equal, eventually, freeze
 from redis_contents import Door, check_same, contents
 from servers import Redis
 
@@ -119,7 +119,7 @@ def scenario_a_new_copy_after_idle_connections_were_closed(lab):
         there = Door(redis.address)
         follower = Follower(lab, a, redis.address)
         follower.await_line("caught up")
-        follower.process.send_signal(signal.SIGSTOP)
+        freeze(follower.process)
         there.ok("CLIENT KILL TYPE normal", "CLIENT KILL TYPE replica", *(["SET", "long", "x" * 50_000] for _ in range(20)))
         follower.process.send_signal(signal.SIGCONT)
         follower.await_line("copied 1 keys")

@@ -9,7 +9,7 @@ import random
 import time
 
 import harness
-from harness import check, eventually
+from harness import check, eventually, freeze
 from loop_disk import LoopDisk
 from packet_network import PacketNetwork
 from shim import Shim
@@ -84,7 +84,7 @@ def bad_links(cluster):
 def pause(cluster):
     import signal
 
-    cluster.c.process.send_signal(signal.SIGSTOP)
+    freeze(cluster.c.process)
     time.sleep(2 * DURING)
     cluster.c.process.send_signal(signal.SIGCONT)
 

@@ -88,6 +88,13 @@ def promptly(truth, what, seconds):
     check_in_time(time.monotonic() - start <= seconds, f"not within {seconds} s: {what}")
 
 
+def freeze(process):
+    """SIGSTOP. On a busy machine the threads of a process go on for a while after the signal, so this waits until all have stopped."""
+    process.send_signal(signal.SIGSTOP)
+    with contextlib.suppress(ChildProcessError):  # it has ended
+        os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+
+
 def summarize(passed, failed, skipped, repeated):
     """Prints the last lines of a test program, and returns its exit code."""
     print(f"{skipped} skipped, {repeated} repeated\n{passed} passed, {failed} failed")

@@ -13,7 +13,7 @@ import signal
 import threading
 import time
 
-from harness import check, check_equal, count_up, eventually
+from harness import check, check_equal, count_up, eventually, freeze
 from loop_disk import LoopDisk
 from resp_client import Closed, Connection, is_error
 from shards import Shard, ask, equal_ranges, error_of, slot_of, slots_text, words_of
@@ -181,7 +181,7 @@ def kill(cluster, node):
 
 
 def pause(cluster, node):
-    node.process.send_signal(signal.SIGSTOP)
+    freeze(node.process)
     time.sleep(cluster.dice.uniform(0.5, 7))  # the others may close their links
     node.process.send_signal(signal.SIGCONT)
 

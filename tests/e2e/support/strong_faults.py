@@ -9,7 +9,7 @@ import time
 from dataclasses import dataclass
 
 from cluster_faults import HEALS_WITHIN, HOUR, Cluster, links
-from harness import HANG_TIMEOUT, check, eventually
+from harness import HANG_TIMEOUT, check, eventually, freeze
 from loop_disk import LoopDisk
 from shim import Shim
 from strong_clients import PREFIX, Workload
@@ -78,7 +78,7 @@ def kill(cluster, _):
 
 @contextlib.contextmanager
 def pause(_, victim):
-    victim.process.send_signal(signal.SIGSTOP)
+    freeze(victim.process)
     yield
     victim.process.send_signal(signal.SIGCONT)
 
