@@ -1,5 +1,6 @@
 #include "client/kvctl/redis/replication/early_expiries.h"
 
+#include <set>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -83,6 +84,27 @@ TEST_CASE("a key of an earlier run may have expired if the node lacks it, and so
             0) == std::vector<KeyName>{{0, "b"}, {3, "b"}});
   import.apply({"SET", "missing", "1"});
   CHECK_FALSE(may_revive({"PEXPIREAT", "missing", "9000"}));
+}
+
+TEST_CASE("an extension that the node confirms after the old deadline makes its keys overdue") {
+  EarlyExpiries expiries;
+  std::uint64_t offset = 0;
+  const auto send = [&](const Args& words) {
+    expiries.note_sent(words, uses_of_change(words, 0), ++offset, 5000);
+    expiries.note(words, uses_of_change(words, 0), 5000);
+  };
+  for (const char* key : {"in time", "late", "counted"}) {
+    expiries.note({.key = key, .items = {"1"}, .expires_at_ms = 8000});
+  }
+  send({"PERSIST", "in time"});
+  send({"PERSIST", "late"});
+  send({"INCR", "counted"});
+  send({"COPY", "in time", "good copy"});
+  send({"COPY", "late", "bad copy"});
+  CHECK(expiries.take_overdue(1, 7999).empty());
+  CHECK(expiries.take_overdue(1, 8000).empty());
+  CHECK(expiries.take_overdue(2, 8000) == std::set<KeyName>{{0, "bad copy"}, {0, "late"}});
+  CHECK(expiries.take_overdue(5, 9000).empty());
 }
 
 }  // namespace

@@ -7,7 +7,7 @@ import time
 
 from current_writes import Writes, library
 from follow_scenarios import Follower
-from harness import TooLate, check, check_contains, check_equal, eventually, need_redis_py
+from harness import TooLate, check, check_contains, check_equal, eventually, freeze, need_redis_py
 from redis_contents import Door, check_same, contents, pairs
 from resp_client import is_error
 from servers import Redis, current_server
@@ -134,8 +134,7 @@ def scenario_following_valkey(lab):
     follow(lab, VALKEY)
 
 
-def scenario_deadlines_that_were_extended(lab):
-    """keys and fields whose first deadline is over live on if the source has extended it: in an AOF, and while --follow is behind"""
+def extend_deadlines(lab, stalls):
     a, b = lab.node("a"), lab.node("b")
     with server(REDIS, "--appendonly", "yes", "--appendfsync", "no", "--enable-debug-command", "yes") as redis:
         door = Door(redis.address)
@@ -145,7 +144,8 @@ def scenario_deadlines_that_were_extended(lab):
         door.ok("RPUSH list 1 2", "HSET hash f 1 g 2 h 3", "MSET text 1 renamed 2 expires 3")
         door.ok(*(f"PEXPIREAT {key} {soon}" for key in ("list", "text", "renamed", "expires")), f"HPEXPIREAT hash {soon} FIELDS 3 f g h")
         door.ok("WAIT 1 1000")
-        follower.process.send_signal(signal.SIGSTOP)
+        stalled = {"import": follower.process, "node": a.process}[stalls]
+        freeze(stalled)
         try:
             door.ok("RPUSH list 3", f"PEXPIREAT list {FAR_MS} GT", "PERSIST text", "RENAME renamed new", "PERSIST new", "INCR expires")
             door.ok(f"HPEXPIREAT hash {FAR_MS} GT FIELDS 1 f", "HPERSIST hash FIELDS 1 g", "DEBUG SET-ACTIVE-EXPIRE 0")
@@ -153,13 +153,23 @@ def scenario_deadlines_that_were_extended(lab):
                 raise TooLate("the first deadline was over before the source had extended it")
             time.sleep(max(0, soon / 1000 + 0.1 - time.time()))
         finally:
-            follower.process.send_signal(signal.SIGCONT)
+            stalled.send_signal(signal.SIGCONT)
         b.ok("import", f"{redis.directory}/appendonlydir")
         follower.finish()
         there = contents(redis.address)
         check_equal(sorted(key for _, key in there), [b"hash", b"list", b"new", b"text"], "keys of the source")
         check_same(contents(a.doors["resp"]), there, f"--follow, which said {follower.said()}")
         check_same(contents(b.doors["resp"]), there, "import of the append-only file")
+
+
+def scenario_deadlines_that_were_extended(lab):
+    """keys and fields whose first deadline is over live on if the source has extended it: in an AOF, and while --follow is behind"""
+    extend_deadlines(lab, stalls="import")
+
+
+def scenario_deadlines_that_were_extended_while_the_node_stalls(lab):
+    """they live on, too, if --follow has sent the extension in time, and the node applies it after the first deadline"""
+    extend_deadlines(lab, stalls="node")
 
 
 class Cluster:
@@ -170,7 +180,8 @@ class Cluster:
         from redis_cluster import RedisCluster
 
         self.name, self.dbs = name, (0, 2) if name == VALKEY else (0,)
-        flags = ["--cluster-databases", "4"] if name == VALKEY else []
+        # Redis 8.8 cannot move a stream with a node whose entries are all deleted. A node of one entry goes with that entry.
+        flags = ["--cluster-databases", "4"] if name == VALKEY else ["--stream-node-max-entries", "1"]
         self.servers = stack.enter_context(RedisCluster(flags=flags, program=current_server(name)))
         self.doors = [Door(node.address) for node in self.servers.nodes]
         self.writes = Writes(3, tags=list("abcdefgh"))
@@ -271,7 +282,7 @@ def moving_slots(lab, name):
         cluster.move_key_by_key("c", following("c"))
         cluster.move("d", following("d"))
         cluster.write()
-        follower.process.send_signal(signal.SIGSTOP)  # it reads the streams of the masters in another order then
+        freeze(follower.process)  # it reads the streams of the masters in another order then
         for tag, step in (("e", 1), ("h", 2)):  # over the masters in both directions
             cluster.doors[cluster.owners[tag]].ok(f"SET {{{tag}}}gone 1")
             for _ in range(2):

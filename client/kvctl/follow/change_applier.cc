@@ -95,8 +95,12 @@ Applied ChangeApplier::replay(std::uint32_t db, migration::Args args) {
              : status_;
 }
 
+Applied ChangeApplier::refetch_overdue() {
+  return status_ ? latch(refetcher_.refetch_overdue()) : status_;
+}
+
 Applied ChangeApplier::refetch_expired() {
-  return status_ ? latch(refetcher_.refetch_expired()) : status_;
+  return drain() && refetch_overdue() ? latch(refetcher_.refetch_expired()) : status_;
 }
 
 Applied ChangeApplier::refetch_moved(std::vector<migration::KeyName>& keys) {

@@ -57,6 +57,8 @@ class ChangeApplier {
   [[nodiscard]] Applied drain() { return status_ ? latch(sender_.drain()) : status_; }
   [[nodiscard]] Applied commit() { return status_ ? latch(sender_.commit()) : status_; }
 
+  // Reads the keys again whose deadline has come while the change that extends it was under way.
+  [[nodiscard]] Applied refetch_overdue();
   // Reads the keys again that may have expired here too early.
   [[nodiscard]] Applied refetch_expired();
   // Reads keys again whose slots have moved. Leaves those in `keys` that another master has.

@@ -28,8 +28,13 @@ void CommandWriter::claim(std::uint8_t target, const std::string& key) {
 void CommandWriter::write(std::uint32_t db, migration::Args args) {
   const std::uint8_t target = *context_.selection.target(db);
   const auto uses = migration::uses_of_change(args, db);
-  context_.options.replaces ? postponed_.postpone(target, args)
-                            : ttls_.expiries().note(args, uses, unix_ms());
+  if (context_.options.replaces) {
+    postponed_.postpone(target, args);
+  } else {
+    const std::int64_t now_ms = unix_ms();
+    ttls_.expiries().note_sent(args, uses, sender_.change_end(), now_ms);
+    ttls_.expiries().note(args, uses, now_ms);
+  }
   if (uses.size() == 2 && (args.front() == "MOVE" || args.front() == "COPY")) {
     const std::string destination = std::to_string(*context_.selection.target(uses.back().db));
     args.resize(3);

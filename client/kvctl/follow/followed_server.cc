@@ -353,6 +353,9 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds timeout) {
   if (!sent) {
     return sent.error();
   }
+  if (const auto read = applier_.refetch_overdue(); !read) {
+    return read.error();
+  }
   replica_->applied(applier_.applied());
   std::ranges::for_each(replica_->take_news(), context_.notify);
   if (replica_->changes().is_finished() && !replica_->needs_copy()) {

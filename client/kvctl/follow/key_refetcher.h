@@ -22,6 +22,7 @@ class KeyRefetcher {
   // The same if the change keeps a key alive that may have expired here. True if it was replaced.
   [[nodiscard]] std::expected<bool, Failure> replace_if_reviving(
       const migration::Args& args, const std::vector<migration::KeyUse>& uses);
+  [[nodiscard]] Applied refetch_overdue();
   [[nodiscard]] Applied refetch_expired();
   [[nodiscard]] Applied refetch_moved(std::vector<migration::KeyName>& keys);
 

@@ -64,6 +64,21 @@ void EarlyExpiries::note(const RedisPart& part) {
   }
 }
 
+std::int64_t EarlyExpiries::needed_deadline(const Args& words, const KeyUse& use) const {
+  const Deadlines* const deadlines = find(use.db, words[use.word]);
+  if (deadlines == nullptr) {
+    return INT64_MAX;
+  }
+  std::int64_t earliest = deadlines->of_key > 0 ? deadlines->of_key : INT64_MAX;
+  for (const std::size_t i : fields_in_use(words)) {
+    const auto field = deadlines->of_fields.find(words[i]);
+    if (field != deadlines->of_fields.end() && field->second > 0) {
+      earliest = std::min(earliest, field->second);
+    }
+  }
+  return earliest;
+}
+
 bool EarlyExpiries::is_doubtful(const Args& words, const KeyUse& use, std::int64_t now_ms) const {
   if (!use.needs_value()) {
     return false;
@@ -82,11 +97,7 @@ bool EarlyExpiries::is_doubtful(const Args& words, const KeyUse& use, std::int64
       !deadlines->of_fields.empty() && (deadlines->of_key > 0 || words.front() == "PEXPIREAT") &&
       std::ranges::all_of(deadlines->of_fields,
                           [&](const auto& field) { return is_due(field.second, now_ms); });
-  return may_be_empty || is_due(deadlines->of_key, now_ms) ||
-         std::ranges::any_of(fields_in_use(words), [&](std::size_t i) {
-           const auto field = deadlines->of_fields.find(words[i]);
-           return field != deadlines->of_fields.end() && is_due(field->second, now_ms);
-         });
+  return may_be_empty || is_due(needed_deadline(words, use), now_ms);
 }
 
 bool EarlyExpiries::revives(const Args& words, const std::vector<KeyUse>& uses,
@@ -94,6 +105,47 @@ bool EarlyExpiries::revives(const Args& words, const std::vector<KeyUse>& uses,
   return std::ranges::any_of(uses,
                              [&](const KeyUse& use) { return is_doubtful(words, use, now_ms); }) &&
          (uses.size() > 1 || extends_life(words, now_ms));
+}
+
+void EarlyExpiries::note_sent(const Args& words, const std::vector<KeyUse>& uses,
+                              std::uint64_t offset, std::int64_t now_ms) {
+  if (uses.size() < 2 && !extends_life(words, now_ms)) {
+    return;  // the key expires at the source, too, or a later change revives it
+  }
+  SentChange sent{.offset = offset};
+  for (const KeyUse& use : uses) {
+    if (use.needs_value()) {
+      sent.deadline = std::min(sent.deadline, needed_deadline(words, use));
+      sent.needed.push_back({use.db, words[use.word]});
+    }
+  }
+  const bool may_depend = uses.size() > 1 && !sent.needed.empty() && !unconfirmed_.empty();
+  if (sent.deadline == INT64_MAX && !may_depend) {
+    return;
+  }
+  for (const KeyUse& use : uses) {
+    if (use.kind != KeyUse::Kind::reads) {
+      sent.written.push_back({use.db, words[use.word]});
+    }
+  }
+  unconfirmed_.push_back(std::move(sent));
+}
+
+std::set<KeyName> EarlyExpiries::take_overdue(std::uint64_t applied, std::int64_t now_ms) {
+  std::set<KeyName> overdue;
+  const auto is_overdue = [&](const KeyName& key) { return overdue.contains(key); };
+  for (const SentChange& sent : unconfirmed_) {
+    if (sent.offset > applied && overdue.empty()) {
+      break;
+    }
+    if (sent.deadline <= now_ms || std::ranges::any_of(sent.needed, is_overdue)) {
+      overdue.insert(sent.written.begin(), sent.written.end());
+    }
+  }
+  while (!unconfirmed_.empty() && unconfirmed_.front().offset <= applied) {
+    unconfirmed_.pop_front();
+  }
+  return overdue;
 }
 
 void EarlyExpiries::inherit(const KeyName& key, std::int64_t pexpiretime) {

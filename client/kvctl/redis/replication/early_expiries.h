@@ -2,7 +2,9 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -31,6 +33,14 @@ class EarlyExpiries {
   // The earliest deadline that the node has got, in Unix ms.
   [[nodiscard]] std::int64_t first_deadline() const { return first_deadline_; }
 
+  // -- changes that were read in time, and that the node applies late --
+  // Call it before `note`. `offset`: of the last byte of the change.
+  void note_sent(const Args& words, const std::vector<KeyUse>& uses, std::uint64_t offset,
+                 std::int64_t now_ms);
+  // The node has confirmed the changes up to `applied`. Returns the keys that they were to keep
+  // alive, and whose deadline has come meanwhile, with the keys that are computed from these.
+  [[nodiscard]] std::set<KeyName> take_overdue(std::uint64_t applied, std::int64_t now_ms);
+
   // -- a resumed run, which has not seen the deadlines of earlier runs --
   static constexpr std::int64_t no_such_key = -2;  // as PEXPIRETIME says it
   // Notes the answer of the node to PEXPIRETIME for a key that an earlier run may have written.
@@ -54,7 +64,15 @@ class EarlyExpiries {
     std::map<std::string, std::int64_t> of_fields{};
     Past past = Past::known;
   };
+  struct SentChange {
+    std::uint64_t offset = 0;
+    std::int64_t deadline = INT64_MAX;  // the earliest one of the values that it needs
+    std::vector<KeyName> needed{};
+    std::vector<KeyName> written{};
+  };
   [[nodiscard]] const Deadlines* find(std::uint32_t db, const std::string& key) const;
+  // The earliest deadline of the key and of the fields that the change needs; INT64_MAX: none.
+  [[nodiscard]] std::int64_t needed_deadline(const Args& words, const KeyUse& use) const;
   [[nodiscard]] bool is_doubtful(const Args& words, const KeyUse& use, std::int64_t now_ms) const;
   void note_deadlines(const Args& words, std::uint32_t db);
   void note_first(std::int64_t deadline);
@@ -62,6 +80,7 @@ class EarlyExpiries {
   // By database and the hash of the key. Only keys that have deadlines, or are inherited, are here.
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, Deadlines>> deadlines_;
   std::map<std::uint32_t, std::unordered_map<std::uint64_t, std::string>> doubtful_;
+  std::deque<SentChange> unconfirmed_;
   std::int64_t first_deadline_ = INT64_MAX;
 };
 
