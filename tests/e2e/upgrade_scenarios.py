@@ -242,6 +242,7 @@ def scenario_transfers_between_versions(lab):
             model.write(source)
             model.fill(source, megabytes=40)  # enough for a copy of files
             source.digest()  # writes a checkpoint
+            eventually(lambda: source.metrics()["starling_log_bytes"] < 5_000_000, "a new member cannot catch up from the log")
             member = new_node(lab, f"member{len(lab.nodes)}", member_version, source)
             if disk_format(source) > disk_format(member):
                 check("its files were copied" not in member.log(), "an older program has got files of format 4")
