@@ -130,7 +130,17 @@ def lying_disk(cluster):
     """The syncs of c do nothing. The writes that it had sent come back from the others."""
     cluster.shim.lie()
     time.sleep(DURING)
-    power_cut(cluster)
+    try:
+        power_cut(cluster)
+    except harness.Failed:
+        # The kernel has written some files back by itself. So c can tell that synced records are lost, and names the remedy.
+        if "start with an empty one and --join" not in cluster.c.log():
+            raise
+        cluster.c.process.wait()
+        cluster.c.data.rename(cluster.c.data.with_name("corrupt"))
+        cluster.c.start()
+        eventually(lambda: cluster.a.kvctl("forget", "c").returncode == 0, "a forgets the old c")
+        cluster.notes.append("c has refused its directory, and joined with an empty one")
 
 
 def on_plain_disk(cluster):
