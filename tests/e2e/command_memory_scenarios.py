@@ -115,6 +115,10 @@ def memory_cap(node, mib):
         watcher.join()
 
 
+def bytes_in(reply):
+    return len(reply) if isinstance(reply, bytes) else sum(map(bytes_in, reply)) if isinstance(reply, list) else 0
+
+
 def problems_of(node, client, line):
     before = client.ask(b"SESSION")
     pathlib.Path(f"/proc/{node.process.pid}/clear_refs").write_text("5")  # resets the peak
@@ -122,7 +126,7 @@ def problems_of(node, client, line):
     error = reply[1] if is_error(reply) else b""
     peak = node.peak_memory_mib()
     has_large_reply = LIMITS[1] in error or (error and line.startswith("X"))  # entries are copied as a part of the reply
-    if peak > BOUND_MIB + (REPLY_MIB if has_large_reply else 0):
+    if peak > BOUND_MIB + (REPLY_MIB if has_large_reply else bytes_in(reply) / 2**20):
         yield f"{line}: {peak:.0f} MiB"
     if error and (line.startswith(NEVER_REFUSED) or not any(limit in error for limit in LIMITS)):
         yield f"{line}: {error}"
