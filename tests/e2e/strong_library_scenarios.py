@@ -145,7 +145,7 @@ def run(cluster, application, count, check_phase, progress="accepted", workers=l
     return "; ".join(report)
 
 
-def check_jobs(phase, has_results=True):
+def check_jobs(phase, has_results=True, may_be_wrong=lambda number: False):
     def lost():
         return sorted(phase.counts("accepted").keys() - phase.counts("ran").keys())
 
@@ -154,7 +154,8 @@ def check_jobs(phase, has_results=True):
     except AssertionError as error:
         error.add_note(f"lost jobs: {lost()}")
         raise
-    check_equal([event for event in phase.events("result") if event[0] != event[1]], [], "callers with a wrong result")
+    wrong = [event for event in phase.events("result") if event[0] != event[1] and not may_be_wrong(event[0])]
+    check_equal(wrong, [], "callers with a wrong result")
     if phase.name == "calm":
         check_equal(repeated(number for number, in phase.events("ran")), {}, "jobs that ran twice")
         if has_results:
@@ -211,9 +212,14 @@ def scenario_celery_chords(lab):
                  "--concurrency", "2", "--hostname", f"worker{i}", "--without-mingle"] for i in range(2)]  # fmt: skip
 
     def check_chords(phase):
-        check_jobs(phase)
+        def twice():
+            return repeated(map(tuple, phase.events("part")))
+
+        # A caller whose connection dies sends its part again. As with Redis, two workers may then see the full count, and the
+        # second one finds the results deleted.
+        check_jobs(phase, may_be_wrong=lambda number: any(number == chord for chord, _ in twice()))
         if phase.name == "calm":
-            check_equal(repeated(map(tuple, phase.events("part"))), {}, "parts that ran twice")
+            check_equal(twice(), {}, "parts that ran twice")
 
     return run(Cluster(lab, "--db", "1", has_spare=True), application, 40, check_chords, "ran", workers)
 
