@@ -38,22 +38,15 @@ std::expected<bool, Failure> KeyRefetcher::replace_if_reviving(const migration::
 
 Applied KeyRefetcher::refetch_overdue() {
   const auto overdue = ttls_.expiries().take_overdue(sender_.applied(), unix_ms());
-  if (overdue.empty()) {
-    return {};
-  }
-  for (const auto& [db, key] : overdue) {
-    if (const auto read = refetch_if_permitted({.db = db}, key, expired_early); !read) {
-      return std::unexpected(read.error());
-    }
-    if (auto ended = sender_.end_change(); !ended) {
-      return ended;
-    }
-  }
-  return sender_.drain();
+  return overdue.empty() ? Applied() : refetch_expired_early({overdue.begin(), overdue.end()});
 }
 
 Applied KeyRefetcher::refetch_expired() {
-  for (const auto& [db, key] : ttls_.expiries().take_doubtful()) {
+  return refetch_expired_early(ttls_.expiries().take_doubtful());
+}
+
+Applied KeyRefetcher::refetch_expired_early(const std::vector<migration::KeyName>& keys) {
+  for (const auto& [db, key] : keys) {
     if (const auto read = refetch_if_permitted({.db = db}, key, expired_early); !read) {
       return std::unexpected(read.error());
     }

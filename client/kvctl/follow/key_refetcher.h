@@ -27,6 +27,7 @@ class KeyRefetcher {
   [[nodiscard]] Applied refetch_moved(std::vector<migration::KeyName>& keys);
 
  private:
+  Applied refetch_expired_early(const std::vector<migration::KeyName>& keys);
   std::expected<void, SourceReadError> refetch(const migration::KeyUse& use,
                                                const std::string& key);
   std::expected<bool, Failure> refetch_if_permitted(const migration::KeyUse& use,
