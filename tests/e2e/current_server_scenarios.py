@@ -168,7 +168,7 @@ def scenario_deadlines_that_were_extended(lab):
 
 
 def scenario_deadlines_that_were_extended_while_the_node_stalls(lab):
-    """they live on, too, if --follow has sent the extension in time, and the node applies it after the first deadline"""
+    """keys and fields live on if --follow sends their longer TTL in time, and a stalled node applies it after the old deadline"""
     extend_deadlines(lab, stalls="node")
 
 
@@ -180,7 +180,7 @@ class Cluster:
         from redis_cluster import RedisCluster
 
         self.name, self.dbs = name, (0, 2) if name == VALKEY else (0,)
-        # Redis 8.8 cannot move a stream with a node whose entries are all deleted. A node of one entry goes with that entry.
+        # Redis 8.8 drops a moving stream that has a listpack of only deleted entries. A listpack of one entry is freed with that entry.
         flags = ["--cluster-databases", "4"] if name == VALKEY else ["--stream-node-max-entries", "1"]
         self.servers = stack.enter_context(RedisCluster(flags=flags, program=current_server(name)))
         self.doors = [Door(node.address) for node in self.servers.nodes]
