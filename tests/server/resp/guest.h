@@ -1,7 +1,6 @@
 // One of several clients of a test server.
 #pragma once
 
-#include <chrono>
 #include <initializer_list>
 #include <memory>
 #include <string>
@@ -32,13 +31,13 @@ class Guest {
   // Returns the replies since the last call; empty if there are none.
   std::string hears() {
     // Long commands take several ticks.
-    const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    const HangGuard hang;
     do {
+      hang.check();
       redis_.backend.end_tick();
       redis_.server.resume();
       std::this_thread::yield();
-    } while (session_->is_blocked() && !session_->blocked().is_open_ended() &&
-             std::chrono::steady_clock::now() < patience);
+    } while (session_->is_blocked() && !session_->blocked().is_open_ended());
     return has_heard();
   }
   // The same, but without running ticks.

@@ -183,6 +183,22 @@ inline replica::Config usual_config() {
   return config;
 }
 
+// Fails a test that waits for a long command without end. It counts time and not ticks, because the
+// command's thread may get no processor for thousands of ticks on a busy machine. It is no bound on
+// speed: with sanitizers and small turns, one command can take a minute.
+class HangGuard {
+ public:
+  void check() const {
+    if (std::chrono::steady_clock::now() > deadline_) {
+      FAIL("a long command does not end");
+    }
+  }
+
+ private:
+  std::chrono::steady_clock::time_point deadline_ =
+      std::chrono::steady_clock::now() + std::chrono::minutes(5);
+};
+
 // A client with a server of its own.
 class TestServer {
  public:
@@ -200,13 +216,11 @@ class TestServer {
   // Returns the bytes of the reply.
   std::string raw(const Words& command) {
     session.received(request(command));
-    // Waits for a time and not for a number of ticks. A part of a long command runs on another
-    // thread, which may get no processor for thousands of ticks on a busy machine.
-    const auto patience = std::chrono::steady_clock::now() + std::chrono::seconds(30);
-    for (int ticks = 0; session.runs_long_command()
-                            ? std::chrono::steady_clock::now() < patience
-                            : ticks < 1000 && (session.output().empty() || session.is_blocked());
+    const HangGuard hang;
+    for (int ticks = 0; session.runs_long_command() ||
+                        (ticks < 1000 && (session.output().empty() || session.is_blocked()));
          ++ticks) {
+      hang.check();
       backend.end_tick();
       server.resume();
       std::this_thread::yield();
