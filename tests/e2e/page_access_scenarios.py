@@ -5,7 +5,7 @@ import json
 import urllib.error
 import urllib.request
 
-from browser import Browser, import_certificates
+from browser import Browser, import_certificates, in_own_network
 from certificates import Authority
 from harness import PATIENCE, check_equal, eventually
 
@@ -46,6 +46,7 @@ def scenario_permissions(lab):
         check_equal(sorted(found), keys, f"the keys of {user}")
 
 
+@in_own_network
 def scenario_page_with_tls_and_users(lab):
     """the page tells a browser how to get a certificate; with it and a login, it shows what that user may see"""
     authority = Authority(lab)

@@ -5,7 +5,7 @@ import json
 import shutil
 import signal
 
-from browser import ENTER, TAB, Browser
+from browser import ENTER, TAB, Browser, in_own_network
 from harness import check, check_contains, check_equal, eventually, freeze
 from resp_client import Connection
 from shards import ShardedCluster, ask
@@ -57,6 +57,7 @@ def answer_with(browser, path, change):
         }}""")
 
 
+@in_own_network
 def scenario_page(lab):
     """the page of one node tells a broken link between two others, a partition, its conflict and its end, by keyboard alone"""
     a, b, c = lab.cluster("a", "b", "c")
@@ -104,6 +105,7 @@ def scenario_page(lab):
         check_equal(browser.complaints(), [], "complaints of the browser")
 
 
+@in_own_network
 def scenario_page_claims_only_what_it_knows(lab):
     """the page promises nothing about a killed node, calls unknown links and lags so, and tells a node that hangs"""
     a, b, c = lab.cluster("a", "b", "c")
@@ -137,6 +139,7 @@ def scenario_page_claims_only_what_it_knows(lab):
         browser.shows("#state", "does not reach b and c")
 
 
+@in_own_network
 def scenario_page_compares(lab):
     """the page tells writes on their way from different data, and tells members with long names or the same name apart"""
     a, b = lab.cluster("starling-0", "starling-1")
@@ -163,6 +166,7 @@ def scenario_page_compares(lab):
         compare("starling-1 could not be compared")
 
 
+@in_own_network
 def scenario_page_with_data(lab):
     """the page finds and explains keys of any bytes, lists slow commands, and draws the time before it was opened"""
     a = lab.node("a")
@@ -216,6 +220,7 @@ def scenario_page_with_data(lab):
         check_equal(browser.complaints(), [], "complaints of the browser")
 
 
+@in_own_network
 def scenario_page_with_shards_and_strong_keys(lab):
     """the page shows the leaders and keys of all shards, and a broken link and a dead member of another shard"""
     cluster = ShardedCluster(lab, shards=2, members=2)

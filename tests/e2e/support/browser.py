@@ -1,7 +1,10 @@
 """A headless Chromium, driven through the WebDriver protocol of chromedriver. It resolves no name, so it stays on the loopback."""
 
 import base64
+import concurrent.futures
 import contextlib
+import ctypes
+import functools
 import json
 import os
 import pathlib
@@ -9,10 +12,29 @@ import subprocess
 import urllib.request
 
 from harness import Failed, eventually, free_address, need_program
+from packet_network import CLONE_NEWNET
 
 ELEMENT = "element-6066-11e4-a52e-4f735466cecf"  # WebDriver's name for a reference to an element
 ENTER = "\ue007"
 TAB = "\ue004"
+
+
+def in_own_network(scenario):
+    """For a scenario with a browser. Chromium aborts its requests when any address of its network namespace changes, and other
+    scenarios add and remove interfaces. A user who cannot make a namespace cannot run those either."""
+
+    def run_isolated(lab):
+        if ctypes.CDLL(None).unshare(CLONE_NEWNET) == 0:  # moves this thread, and the processes that it starts
+            need_program("ip", "iproute2")
+            subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        return scenario(lab)
+
+    @functools.wraps(scenario)
+    def run_in_new_thread(lab):
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            return thread.submit(run_isolated, lab).result()
+
+    return run_in_new_thread
 
 
 def import_certificates(home, directory, with_own=True):
