@@ -182,7 +182,7 @@ void Reader::write(const Node& node, TextWriter& out) {
 }
 
 std::string Reader::text_of(const Node& node) {
-  TextWriter out;
+  TextWriter out({}, SIZE_MAX, [this](std::size_t bytes) { return cells_.charge(bytes); });
   write(node, out);
   return out.take();
 }

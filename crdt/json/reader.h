@@ -56,6 +56,7 @@ class Reader {
   [[nodiscard]] Sum sum_of(std::string_view cell, const Stored& number);
 
   void write(const Node& node, TextWriter& out);
+  // Incomplete if the cells refuse the charge for it.
   [[nodiscard]] std::string text_of(const Node& node);
   [[nodiscard]] Value value_of(const Node& node);
   // The path of a cell, such as $.users[3].name.

@@ -148,6 +148,12 @@ void TextWriter::open(Kind container) {
 }
 
 void TextWriter::element() {
+  constexpr std::size_t bytes_per_charge = 64 << 10;
+  if (const std::size_t growth = text_.size() - charged_bytes_;
+      charge_ && growth >= bytes_per_charge) {
+    charged_bytes_ = text_.size();
+    most_bytes_ = charge_(growth) ? most_bytes_ : 0;
+  }
   if (!std::exchange(is_first_, false)) {
     text_ += ',';
   }

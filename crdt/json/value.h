@@ -3,9 +3,11 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -58,12 +60,15 @@ struct Format {
   std::string_view space{};
 };
 
+// Counts bytes against a memory limit. Returns false if there is no room for them.
+using Charge = std::function<bool(std::size_t bytes)>;
+
 // Writes JSON text. Call `element` or `member` before each child of a container.
 class TextWriter {
  public:
-  // The text stops growing soon after `most_bytes`.
-  explicit TextWriter(Format format = {}, std::size_t most_bytes = SIZE_MAX)
-      : format_(format), most_bytes_(most_bytes) {}
+  // The text stops growing soon after `most_bytes`, or when `charge` refuses its growth.
+  explicit TextWriter(Format format = {}, std::size_t most_bytes = SIZE_MAX, Charge charge = {})
+      : format_(format), most_bytes_(most_bytes), charge_(std::move(charge)) {}
 
   void scalar(std::string_view text) { text_ += text; }
   void open(Kind container);
@@ -72,6 +77,7 @@ class TextWriter {
   void close(Kind container);
 
   [[nodiscard]] bool is_full() const { return text_.size() > most_bytes_; }
+  [[nodiscard]] std::size_t charged_bytes() const { return charged_bytes_; }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
  private:
@@ -79,6 +85,8 @@ class TextWriter {
 
   Format format_;
   std::size_t most_bytes_;
+  Charge charge_;
+  std::size_t charged_bytes_ = 0;
   std::string text_;
   std::size_t depth_ = 0;
   bool is_first_ = true;  // the open container has no child yet

@@ -1,9 +1,7 @@
 // JSON text to values (RFC 8259).
 #pragma once
 
-#include <cstddef>
 #include <expected>
-#include <functional>
 #include <string>
 #include <string_view>
 
@@ -11,11 +9,8 @@
 
 namespace starling::json {
 
-// Called before each value with its bytes. Returns false if there is no memory for it.
-using Charge = std::function<bool(std::size_t bytes)>;
-
 // Of two members with one name, the value of the second takes the place of the first. An error
-// says what is wrong and where: "expected value at line 1 column 7".
+// says what is wrong and where: "expected value at line 1 column 7". Charges each value.
 [[nodiscard]] std::expected<Value, std::string> parse(std::string_view text,
                                                       const Charge& charge = {});
 

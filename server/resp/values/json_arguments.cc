@@ -55,7 +55,8 @@ std::vector<json::Node> JsonDocument::select(const json::Path& path) {
 json::TextWriter JsonDocument::writer(json::Format format) const {
   return json::TextWriter(format,
                           std::min<std::size_t>(call_.server.options().max_reply_bytes,
-                                                call_.tx->memtable().limits().command_bytes / 2));
+                                                call_.tx->memtable().limits().command_bytes / 2),
+                          [tx = call_.tx](std::size_t bytes) { return tx->charge(bytes); });
 }
 
 bool JsonDocument::is_complete() const {
@@ -69,7 +70,7 @@ void JsonDocument::reply_text(json::TextWriter& writer) const {
   const bool is_cut = writer.is_full();
   const std::string text = writer.take();
   // The text and its copy in the reply.
-  if (!call_.tx->charge(2 * text.size())) {
+  if (!call_.tx->charge(2 * text.size() - writer.charged_bytes())) {
     return;
   }
   is_cut ? call_.reply.overflow() : call_.reply.bulk(text);

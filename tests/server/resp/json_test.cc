@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "crdt/json/value.h"
 #include "tests/server/resp/test_server.h"
 
 namespace starling::test {
@@ -215,6 +216,19 @@ TEST_CASE("edits cannot grow a document beyond its size limit") {
   CHECK(redis.ask("JSON.DEL d $[0]") == "1");
   CHECK(redis.ask({"JSON.ARRAPPEND", "d", ".", value}) == "4");
   CHECK(redis.ask({"JSON.STRAPPEND", "d", "[0]", value}).contains("--max-value"));
+}
+
+TEST_CASE("the text of a document stops growing when its memory is refused") {
+  std::size_t charged = 0;
+  json::TextWriter out({}, SIZE_MAX,
+                       [&](std::size_t bytes) { return (charged += bytes) <= (1u << 20); });
+  out.open(json::Kind::array);
+  for (int i = 0; i < 1'000'000 && !out.is_full(); ++i) {
+    out.element();
+    out.scalar("1234567");
+  }
+  CHECK(out.is_full());
+  CHECK(out.take().size() < 1'200'000);
 }
 
 TEST_CASE("a document is a key like others") {
