@@ -5,7 +5,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 
 #include "tests/server/resp/test_server.h"
@@ -36,7 +35,6 @@ class Guest {
       hang.check();
       redis_.backend.end_tick();
       redis_.server.resume();
-      std::this_thread::yield();
     } while (session_->is_blocked() && !session_->blocked().is_open_ended());
     return has_heard();
   }

@@ -10,7 +10,6 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -185,7 +184,9 @@ inline replica::Config usual_config() {
 
 // Fails a test that waits for a long command without end. It counts time and not ticks, because the
 // command's thread may get no processor for thousands of ticks on a busy machine. It is no bound on
-// speed: with sanitizers and small turns, one command can take a minute.
+// speed: with sanitizers and small turns, one command can take a minute. A waiting loop must not
+// call std::this_thread::yield, which on a busy machine costs a time slice in each of a million
+// turns.
 class HangGuard {
  public:
   void check() const {
@@ -223,7 +224,6 @@ class TestServer {
       hang.check();
       backend.end_tick();
       server.resume();
-      std::this_thread::yield();
     }
     backend.end_tick();
     (void)server.take_sessions_to_flush();
