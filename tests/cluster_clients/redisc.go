@@ -22,6 +22,11 @@ func main() {
 			return &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", address, options...) }}, nil
 		},
 	}
+	// Otherwise the first command races with a refresh in the background, which closes the pool of a startup node that is no master.
+	if err := cluster.Refresh(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		if reply, err := send(&cluster, strings.Fields(lines.Text())); err != nil {
 			fmt.Println("error:", err)
