@@ -11,7 +11,7 @@ from harness import (
     HANG_TIMEOUT, Failed, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
 )  # fmt: skip
 from redis_tools_scenarios import cli_ok, port_of
-from shards import SLOTS, ShardedCluster, ask, error_of, key_in, problems_of
+from shards import SLOTS, ShardedCluster, ask, count_ready, error_of, key_in, problems_of
 
 LOW, HIGH = range(8192), range(8192, SLOTS)
 
@@ -99,7 +99,7 @@ def two_shards(lab, *flags):
     members += [lab.node(name, *flags, join=members) for name in "bc"]
     for node in members:
         eventually(lambda: count_up(node) == 2 and not problems_of(node), f"{node.name} sees all others")
-    eventually(lambda: first.ok("shard", "status").count("  ready") == 4, "s1 sees all members of s2")
+    eventually(lambda: count_ready(first) == 4, "s1 sees all members of s2")
     return first, members
 
 

@@ -50,6 +50,11 @@ def problems_of(node):
     return "\n".join(node.status()["shard"]["problems"])
 
 
+def count_ready(node):
+    """The members of all shards that this node reaches and that serve, itself included."""
+    return node.kvctl("shard", "status").stdout.count("  ready")
+
+
 class Shard:
     def __init__(self, name, slots, nodes):
         self.name, self.slots, self.nodes = name, slots, nodes
@@ -72,6 +77,8 @@ class ShardedCluster:
             others = [self.start_node(f"{prefix}{name}{letter}", join=[founder]) for letter in string.ascii_lowercase[1:members]]
             self.shards.append(Shard(name, slots, [founder, *others]))
         self.await_healthy()
+        for node in self.nodes:  # otherwise the choice of a member in MOVED may still change
+            eventually(lambda: count_ready(node) == len(self.nodes), f"{node.name} reaches all members of all shards")
 
     @property
     def nodes(self):
