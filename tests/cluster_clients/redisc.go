@@ -22,7 +22,7 @@ func main() {
 			return &redis.Pool{Dial: func() (redis.Conn, error) { return redis.Dial("tcp", address, options...) }}, nil
 		},
 	}
-	// Otherwise the first command races with a refresh in the background, which closes the pool of a startup node that is no master.
+	// Without this, the first command races with a background refresh, which closes the pool of a startup node that is a replica.
 	if err := cluster.Refresh(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

@@ -100,6 +100,7 @@ def two_shards(lab, *flags):
     for node in members:
         eventually(lambda: count_up(node) == 2 and not problems_of(node), f"{node.name} sees all others")
     eventually(lambda: count_ready(first) == 4, "s1 sees all members of s2")
+    first.ok("shard", "status")
     return first, members
 
 

@@ -184,9 +184,8 @@ inline replica::Config usual_config() {
 
 // Fails a test that waits for a long command without end. It counts time and not ticks, because the
 // command's thread may get no processor for thousands of ticks on a busy machine. It is no bound on
-// speed: with sanitizers and small turns, one command can take a minute. A waiting loop must not
-// call std::this_thread::yield, which on a busy machine costs a time slice in each of a million
-// turns.
+// speed: with sanitizers and small turns, one command can take half a minute. A waiting loop must
+// not call std::this_thread::yield, which on a busy machine costs a time slice in every turn.
 class HangGuard {
  public:
   void check() const {
