@@ -196,9 +196,11 @@ starling_library(starling_replica
     replica/strong/consensus.cc
     replica/strong/forwarder.cc
     replica/strong/links.cc
+    replica/strong/rollback_check.cc
     replica/strong/strong_clock.cc
     replica/strong/strong_keys.cc
     replica/strong/strong_view.cc
+    replica/strong/succession.cc
     replica/strong/voter_log.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc

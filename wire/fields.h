@@ -28,6 +28,13 @@ concept Is = std::same_as<std::remove_const_t<T>, Wanted>;
 template <typename T>
 concept NumberField = std::integral<T> || std::is_enum_v<T>;
 
+// The last field of a message, which a later version has added. Its default value has no bytes, so
+// earlier versions can still read such a message.
+template <typename T>
+struct Trailing {
+  T& value;
+};
+
 template <typename Fields>
 struct FieldWriter {
   template <typename T>
@@ -44,6 +51,12 @@ struct FieldWriter {
   template <typename T>
   void put(const std::shared_ptr<const T>& value) {
     put_if_any(value);
+  }
+  template <typename T>
+  void put(const Trailing<T>& last) {
+    if (last.value != T{}) {
+      put(last.value);
+    }
   }
   template <typename T>
   void put(const std::optional<T>& value) {
@@ -82,7 +95,8 @@ struct FieldReader {
         in.fail();
       }
     } else {
-      std::apply([this](auto&... field) { (this->get(field), ...); }, Fields::of(value));
+      auto fields = Fields::of(value);
+      std::apply([this](auto&... field) { (this->get(field), ...); }, fields);
     }
   }
   void get(std::string& bytes) { bytes = in.bytes(); }
@@ -99,6 +113,12 @@ struct FieldReader {
     std::optional<T> value;
     get(value);
     shared = value ? std::make_shared<const T>(std::move(*value)) : nullptr;
+  }
+  template <typename T>
+  void get(Trailing<T>& last) {
+    if (!in.at_end()) {
+      get(last.value);
+    }
   }
   template <typename T>
   void get(std::optional<T>& value) {

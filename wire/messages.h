@@ -24,14 +24,16 @@ namespace starling::wire {
 inline constexpr std::uint32_t protocol_version = 1;
 // The features that this program knows: 1 adds the data of format 2 (storage/store.h), 2 marks the
 // entries of blocking pops, 3 adds strong keys, 4 adds disk format 4 and shards, 5 the message
-// Usage, and 6 JSON documents, remove-wins sets and disable-wins flags.
+// Usage, 6 JSON documents, remove-wins sets and disable-wins flags, and 7 the options of calls for
+// strong keys and the published messages in their marks.
 inline constexpr std::uint32_t format_2_feature = 1;
 inline constexpr std::uint32_t marked_pops_feature = 2;
 inline constexpr std::uint32_t strong_feature = 3;
 inline constexpr std::uint32_t key_row_feature = 4;
 inline constexpr std::uint32_t usage_feature = 5;
 inline constexpr std::uint32_t json_feature = 6;
-inline constexpr std::uint32_t feature_level = json_feature;
+inline constexpr std::uint32_t call_options_feature = 7;
+inline constexpr std::uint32_t feature_level = call_options_feature;
 
 // ---------------------------------------------------------------- peers (R6)
 

@@ -113,7 +113,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   [[nodiscard]] bool waits() const { return session_.blocked().shows_as_blocked(); }
   // True while a writing command still runs for a client that has disconnected.
   [[nodiscard]] bool works() const { return session_.runs_long_command(); }
-  [[nodiscard]] bool writes() const { return session_.runs_long_write(); }
+  [[nodiscard]] bool writes() const { return session_.has_unfinished_write(); }
 
   // `now_us`: the end of the tick; 0: not at the end of one.
   void flush(std::uint64_t now_us = 0) {

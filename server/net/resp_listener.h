@@ -54,8 +54,8 @@ class RespListener {
   [[nodiscard]] std::vector<std::unique_ptr<Connection>> take_shutdown_callers();
   // True if no client is connected and no command of a disconnected client still runs.
   [[nodiscard]] bool empty() const;
-  // True if a long command is writing. If it were stopped now, only a part of its writes would
-  // remain.
+  // True if a stop now would keep only a part of a long command's writes, or lose an element that
+  // the leader of strong keys has taken for a client.
   [[nodiscard]] bool writes() const;
   [[nodiscard]] resp::Server& server() { return server_; }
   // Counts the clients whose command waits for something. Takes time linear in the number of

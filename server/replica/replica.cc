@@ -51,6 +51,10 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       shards_(store_, config_, *group_, replicator_, readiness_, pending_) {
   group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
+  // Deadlines that S has written mean nothing without its clock, even if no rule is left.
+  if (group_->strong().settings() != nullptr && !mutant("expiry_before_strong_clock")) {
+    batches_.follow_clock(now);
+  }
 }
 
 // ---------------------------------------------------------------- the tick

@@ -34,6 +34,7 @@ struct Call {
   replica::Transaction* tx = nullptr;
   std::uint8_t db = 0;
   bool may_wait = false;     // BLPOP may wait for an element, but not within MULTI
+  bool reads_copy = false;   // it waits for strong keys, and may only read them (Waiters)
   bool counts_wait = false;  // set by a command whose wait is a part of its duration
 
   [[nodiscard]] std::size_t size() const { return args.size(); }

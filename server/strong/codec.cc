@@ -46,11 +46,16 @@ struct StrongFields {
   static auto of(Is<Confirmation> auto& x) {
     return std::tie(x.settings, x.applied, x.members_hash, x.abstains);
   }
+  static auto of(Is<Ineligible> auto&) { return std::tie(); }
+  static auto of(Is<VoterPosition> auto& x) { return std::tie(x.term, x.last_index); }
+  static auto of(Is<VoterHistory> auto& x) { return std::tie(x.position, x.durable); }
+  static auto of(Is<CallOptions> auto& x) { return std::tie(x.is_try, x.tracks_reads); }
   static auto of(Is<RedisRequest> auto& x) {
     return std::tie(x.user, x.db, x.speaks_resp3, x.is_watching, x.is_transaction, x.commands);
   }
   static auto of(Is<Call> auto& x) {
-    return std::tie(x.number, x.leadership, x.seen, x.client, x.may_write, x.body);
+    return std::tuple_cat(std::tie(x.number, x.leadership, x.seen, x.client, x.may_write, x.body),
+                          std::tuple(wire::Trailing{x.options}));
   }
   static auto of(Is<RedisReply> auto& x) { return std::tie(x.bytes, x.took_us); }
   static auto of(Is<Answer> auto& x) {

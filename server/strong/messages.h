@@ -35,6 +35,22 @@ struct Confirmation {
   bool abstains = false;  // it is a voter that has lost its RaftState
 };
 
+// A voter sends this to all members with each heartbeat while it could not commit as their leader.
+struct Ineligible {};
+
+// The position of a voter in Raft. It only grows, also over restarts.
+struct VoterPosition {
+  Leadership term;
+  std::uint64_t last_index = 0;
+  friend auto operator<=>(const VoterPosition&, const VoterPosition&) = default;
+};
+
+// The sender knows that earlier processes of the receiver, a voter, had this on their disk (R10.9).
+struct VoterHistory {
+  VoterPosition position;
+  VersionVector durable;
+};
+
 // ---------------------------------------------------------------- requests for the leader
 
 using Words = std::vector<std::string>;
@@ -49,8 +65,16 @@ struct RedisRequest {
   std::vector<Words> commands;
 };
 
-// Ends the wait of a Redis client at the leader.
+// Ends the watches or the wait of a Redis client at the leader. Only version 0.3.0 sends the last
+// two.
 enum class Interrupt : std::uint8_t { disconnect, timeout, error };
+
+// Left out for a leader of version 0.3.0.
+struct CallOptions {
+  bool is_try = false;        // of a blocking command, which must not wait at the leader
+  bool tracks_reads = false;  // the caller needs the keys that scripts read
+  friend bool operator==(const CallOptions&, const CallOptions&) = default;
+};
 
 struct Call {
   std::uint64_t number = 0;  // grows with each call of a process; a repetition has a new one
@@ -59,6 +83,7 @@ struct Call {
   std::uint64_t client = 0;  // the id of a Redis client at the caller
   bool may_write = false;
   std::variant<RedisRequest, wire::Request, Interrupt> body;
+  CallOptions options = {};
 };
 
 struct RedisReply {
@@ -68,13 +93,14 @@ struct RedisReply {
 
 struct Answer {
   enum class Outcome : std::uint8_t {
-    done,     // without replies or results: the keys are not strong, and nothing ran
-    blocked,  // the client waits for an element; another answer follows
+    done,     // without replies or results: nothing ran, and the caller begins the request again
+    blocked,  // a client of version 0.3.0 waits for an element; another answer follows
     not_run,  // try again
     unknown,  // it may have taken effect
   };
   Outcome outcome = Outcome::done;
   std::vector<RedisReply> replies = {};
+  // Of a native request. After `tracks_reads`: the database and the name of each key in turn.
   std::vector<wire::Result> results = {};
   bool repeated = false;  // as in wire::Response
 };
@@ -85,7 +111,8 @@ struct CallAnswer {
   Answer answer;
 };
 
-using Message = std::variant<RaftMessage, Announcement, Confirmation, Call, CallAnswer>;
+using Message = std::variant<RaftMessage, Announcement, Confirmation, Call, CallAnswer, Ineligible,
+                             VoterHistory>;
 
 // ---------------------------------------------------------------- the mark
 
@@ -109,5 +136,18 @@ struct Mark {
   std::vector<Receipt> receipts = {};
   std::vector<RetryAnswer> retry_answers = {};
 };
+
+// The messages that a batch publishes travel as receipts for process 0, which version 0.3.0
+// ignores. Each member delivers them when it applies the mark.
+[[nodiscard]] inline Receipt as_receipt(const wire::Message& message) {
+  return {0, message.to_shard ? 1U : 0U, Answer{.replies = {{message.channel}, {message.text}}}};
+}
+[[nodiscard]] inline std::optional<wire::Message> message_in(const Receipt& receipt) {
+  if (receipt.process != 0 || !receipt.answer || receipt.answer->replies.size() != 2) {
+    return std::nullopt;
+  }
+  const auto& parts = receipt.answer->replies;
+  return wire::Message{parts[0].bytes, parts[1].bytes, receipt.number == 1};
+}
 
 }  // namespace starling::strong

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <string>
+#include <tuple>
 
 extern "C" {
 #include <raft.h>
@@ -238,11 +239,12 @@ bool RaftEngine::submit(std::shared_ptr<const Batch> batch, std::uint64_t now_ms
   return true;
 }
 
-bool RaftEngine::hand_over(std::uint64_t now_ms) {
+bool RaftEngine::hand_over(std::uint64_t now_ms, std::span<const std::uint64_t> preferred) {
   now_ms_ = std::max(now_ms_, now_ms);
   raft_event event = event_of(RAFT_TRANSFER);
-  event.transfer.server_id = *std::ranges::max_element(options_.voters, {}, [this](auto voter) {
-    return std::pair(voter != options_.self, match_index(voter));
+  event.transfer.server_id = *std::ranges::max_element(options_.voters, {}, [&](auto voter) {
+    return std::tuple(voter != options_.self, std::ranges::count(preferred, voter),
+                      match_index(voter));
   });
   return step(event, {});
 }

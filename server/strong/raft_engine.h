@@ -47,8 +47,9 @@ class RaftEngine {
   void advance(std::uint64_t now_ms);
   // False if this node does not lead, or is handing over.
   [[nodiscard]] bool submit(std::shared_ptr<const Batch> batch, std::uint64_t now_ms);
-  // Makes the follower with the longest log the leader. False if this node cannot begin that.
-  bool hand_over(std::uint64_t now_ms);
+  // Makes the follower with the longest log the leader: one of `preferred`, if that names any.
+  // False if this node cannot begin that.
+  bool hand_over(std::uint64_t now_ms, std::span<const std::uint64_t> preferred);
   // Replaces the entries up to `index`, which is committed, by a snapshot.
   void trim(std::uint64_t index);
 
@@ -62,12 +63,13 @@ class RaftEngine {
   [[nodiscard]] bool leads() const { return leader() == options_.self; }
   [[nodiscard]] bool is_handing_over() const;
   [[nodiscard]] std::uint64_t due_ms() const;  // for `advance`
+  // At the leader: the voter has confirmed the entries up to here.
+  [[nodiscard]] std::uint64_t match_index(std::uint64_t voter) const;
 
  private:
   [[nodiscard]] bool is_valid(std::uint64_t from, const RaftMessage& message) const;
   [[nodiscard]] bool is_obsolete(std::uint64_t from, const RaftMessage& message) const;
   void fit_to_log(Append& append) const;
-  [[nodiscard]] std::uint64_t match_index(std::uint64_t voter) const;
   [[nodiscard]] raft_snapshot_metadata metadata_of(const LogPoint& end) const;
 
   // `offer`: the entry or the snapshot that the event stands for. The library sees only its term.

@@ -74,6 +74,8 @@ std::optional<RaftWrite> Voter::end_tick(std::uint64_t position) {
       // The library's commit index may count our own unsynced copy.
       append->commit_index = std::min(append->commit_index, commit_index_);
       released_.push_back(std::move(send));
+    } else if (std::holds_alternative<Handover>(send.message.body)) {
+      released_.push_back(std::move(send));
     } else if (output.messages.size() < max_unsynced_messages) {
       output.messages.push_back(std::move(send));
     }

@@ -6,6 +6,7 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -18,7 +19,8 @@ namespace starling::strong {
 // - Raft gets an entry or a snapshot only when V covers what it depends on. So every majority has a
 //   node that can apply a committed batch.
 // - Messages and commits wait until the writes before them are synced. Only the entries of a leader
-//   leave earlier, so that all voters sync at the same time (Ongaro 2014, section 10.2.1).
+//   leave earlier, so that all voters sync at the same time (Ongaro 2014, section 10.2.1),
+//   and its handover, so that a hung disk does not hold it back.
 // In each tick the caller passes the inputs, calls `advance` and `end_tick`, and takes the outputs.
 // `applied` is always V of this node. Runs on: main thread.
 class Voter {
@@ -32,7 +34,9 @@ class Voter {
   void advance(const VersionVector& applied, std::uint64_t now_ms);
   // True if the batch is in this node's log. It may still lose to a batch of a later leader.
   [[nodiscard]] bool propose(Batch batch, std::uint64_t now_ms);
-  bool hand_over(std::uint64_t now_ms) { return engine_.hand_over(now_ms); }
+  bool hand_over(std::uint64_t now_ms, std::span<const std::uint64_t> preferred = {}) {
+    return engine_.hand_over(now_ms, preferred);
+  }
   void synced(std::uint64_t position);
   // Drops old entries that D covers, until the log has at most `kept_bytes`. V is not enough: a
   // power cut would take the batch from the state and from this log.
@@ -51,6 +55,13 @@ class Voter {
   [[nodiscard]] std::uint64_t leader() const { return engine_.leader(); }  // 0: unknown
   [[nodiscard]] bool is_handing_over() const { return engine_.is_handing_over(); }
   [[nodiscard]] std::uint64_t due_ms() const { return engine_.due_ms(); }  // for `advance`
+  [[nodiscard]] std::uint64_t match_index(std::uint64_t voter) const {
+    return engine_.match_index(voter);
+  }
+  // The position of the oldest record whose sync it waits for; 0: none.
+  [[nodiscard]] std::uint64_t awaited_sync() const {
+    return unsynced_.empty() ? 0 : unsynced_.front().position;
+  }
   // Messages that no correct voter can have sent.
   [[nodiscard]] std::uint64_t invalid_messages() const { return invalid_messages_; }
 

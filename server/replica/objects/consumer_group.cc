@@ -4,6 +4,8 @@
 #include <map>
 #include <utility>
 
+#include "crdt/mutants.h"
+
 namespace starling::replica {
 namespace {
 
@@ -123,13 +125,13 @@ void ConsumerGroup::create(const StreamId& last, std::int64_t entries_read) {
   remove_all(consumers_prefix(name_));
   remove_all(pending_prefix(name_));
   group_ = StreamGroup::begin_at(skipped(last), entries_read, tx_.hlc());
-  note_start(last);
+  note_new_start(last);
   write(false);
 }
 
 void ConsumerGroup::set(const StreamId& last, std::int64_t entries_read) {
   group_.set(skipped(last), entries_read, tx_.hlc());
-  note_start(last);
+  note_new_start(last);
   write(false);
 }
 
@@ -260,6 +262,12 @@ void ConsumerGroup::note_start(const StreamId& from) {
   if (!tx_.error() && tx_.group_starts() != nullptr) {
     tx_.group_starts()->note(object_.key(), name_, group_.era(), from);
   }
+}
+
+// If the transaction is discarded, the era of this note never begins. But the requests of a batch
+// share a timestamp, and so an era, although one of them may be discarded alone.
+void ConsumerGroup::note_new_start(const StreamId& from) {
+  note_start(tx_.is_batch() && !mutant("refused_setid_moves_group") ? StreamId{} : from);
 }
 
 // False if this transaction has changed a group of the stream, or removed entries. It may still be

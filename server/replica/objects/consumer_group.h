@@ -115,6 +115,7 @@ class ConsumerGroup {
   [[nodiscard]] DeliveredEntries skipped(const StreamId& last) const;
   [[nodiscard]] StreamId start() const;
   void note_start(const StreamId& from);
+  void note_new_start(const StreamId& from);  // of the era that this transaction begins
   [[nodiscard]] bool sees_committed_deliveries() const;
 
   Object& object_;

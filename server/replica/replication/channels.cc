@@ -142,13 +142,14 @@ std::uint64_t Channels::listeners_elsewhere(std::string_view channel, bool is_sh
   return sum;
 }
 
-void Channels::publish(std::string_view channel, std::string_view text, bool to_shard) {
+void Channels::publish(std::string_view channel, std::string_view text, bool to_shard,
+                       std::span<const ConnectionId> except) {
   if (subscriptions_.empty()) {
     return;
   }
   Recent recent{{std::string(channel), std::string(text), to_shard}, channel_number(channel), {}};
   for (auto& [peer, subscription] : subscriptions_) {
-    if (!subscription.carries(to_shard)) {
+    if (!subscription.carries(to_shard) || std::ranges::count(except, peer) > 0) {
       continue;
     }
     if (subscription.wants(recent.number)) {

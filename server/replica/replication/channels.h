@@ -10,6 +10,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
@@ -110,7 +111,8 @@ class Channels {
   [[nodiscard]] std::uint64_t listeners_elsewhere(std::string_view channel, bool is_shard) const;
   // Sends a message to the other nodes after the record of this tick is written. The listener
   // itself serves the subscribers of this node.
-  void publish(std::string_view channel, std::string_view text, bool to_shard);
+  void publish(std::string_view channel, std::string_view text, bool to_shard,
+               std::span<const ConnectionId> except = {});
   // How long a client that can wait should do so before it publishes to this channel, counted from
   // the arrival of its command. The answer shrinks when peers acknowledge messages.
   [[nodiscard]] std::uint64_t delay_us(std::string_view channel, std::uint64_t now_us) const;

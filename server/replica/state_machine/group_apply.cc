@@ -156,6 +156,9 @@ void Group::read_strong_state(Hlc hlc) {
        strong_.read(memtable_, self_, disk_format_.of_data() >= strong_format)) {
     answers_.add(answer.id, {hlc, answer.outcome});
   }
+  if (recovering_ && !mutant("replay_publishes")) {
+    strong_.drop_messages();
+  }
   if (strong_.settings() != nullptr) {
     note_format_2();
   }

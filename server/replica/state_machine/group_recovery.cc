@@ -20,6 +20,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   if (!applied_.empty()) {
     strong_.note_gap();
     read_strong_state(newest_);
+    strong_.drop_messages();
     read_shard_state();
   }
   recovering_ = true;  // a replay may exceed the memory limit: the same data was in memory before

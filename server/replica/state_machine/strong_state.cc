@@ -59,6 +59,8 @@ bool StrongState::read_mark(MemTable& memtable, const Origin& self) {
     for (strong::Receipt& receipt : std::exchange(mark->receipts, {})) {
       if (receipt.process == OriginHash()(self)) {
         receipts_.push_back(std::move(receipt));
+      } else if (auto message = strong::message_in(receipt)) {
+        messages_.push_back(std::move(*message));
       }
     }
     mark_ = std::move(*mark);

@@ -44,6 +44,9 @@ class StrongState {
   [[nodiscard]] std::vector<strong::Receipt> take_receipts() {
     return std::exchange(receipts_, {});
   }
+  // The messages that batches have published since the last call.
+  [[nodiscard]] std::vector<wire::Message> take_messages() { return std::exchange(messages_, {}); }
+  void drop_messages() { messages_.clear(); }
   [[nodiscard]] std::uint64_t gaps() const { return gaps_; }
 
  private:
@@ -55,6 +58,7 @@ class StrongState {
   strong::Mark mark_;
   Dot mark_dot_;
   std::vector<strong::Receipt> receipts_;
+  std::vector<wire::Message> messages_;
   std::uint64_t gaps_ = 0;
   bool is_readable_ = true;
 };

@@ -35,6 +35,22 @@ void TrackedKeys::remember(const ObjectKey& key, Reader reader,
   make_room();
 }
 
+std::uint64_t TrackedKeys::begin_remote_read() {
+  constexpr std::size_t slots = 16'384;
+  last_writes_.resize(slots);
+  return writes_;
+}
+
+void TrackedKeys::remember_since(std::uint64_t begin, const ObjectKey& key, Reader reader,
+                                 std::optional<std::int64_t> ends_ms) {
+  remember(key, reader, ends_ms);
+  if (const auto found = keys_.find(key);
+      found != keys_.end() &&
+      (cleared_ > begin || last_writes_[ObjectKeyHash()(key) % last_writes_.size()] > begin)) {
+    report(found);
+  }
+}
+
 std::int64_t TrackedKeys::report_ended(std::int64_t now_ms) {
   constexpr int most_keys = 10'000;  // of one call
   for (int i = 0; i < most_keys && has_deadlines() && deadlines_.begin()->first <= now_ms; ++i) {
@@ -68,6 +84,9 @@ void TrackedKeys::report(Table::iterator at) {
 }
 
 void TrackedKeys::wrote(const ObjectKey& key) {
+  if (!last_writes_.empty()) {
+    last_writes_[ObjectKeyHash()(key) % last_writes_.size()] = ++writes_;
+  }
   if (const auto found = keys_.find(key); found != keys_.end()) {
     report(found);
   }
@@ -85,6 +104,8 @@ void TrackedKeys::wrote(const ObjectKey& key) {
 
 void TrackedKeys::clear() {
   free_buffer(keys_);
+  free_buffer(last_writes_);
+  cleared_ = ++writes_;
   deadlines_.clear();
   readers_ = bytes_ = 0;
   changes_ = {};

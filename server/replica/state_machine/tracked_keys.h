@@ -47,14 +47,19 @@ class TrackedKeys {
   [[nodiscard]] const Limits& limits() const { return limits_; }
   // `ends_ms`: when the key or one of its fields expires next.
   void remember(const ObjectKey& key, Reader reader, std::optional<std::int64_t> ends_ms = {});
+  // For a read at another node, whose keys are known only afterwards. Pass the result of the first
+  // call to the second one, which reports the key at once if it may have changed in between.
+  [[nodiscard]] std::uint64_t begin_remote_read();
+  void remember_since(std::uint64_t begin, const ObjectKey& key, Reader reader,
+                      std::optional<std::int64_t> ends_ms);
   // Reports all written keys, too, whoever has read them.
   void list_all(bool wanted) { lists_all_ = wanted; }
 
   // False if no write needs to be reported.
   [[nodiscard]] bool wants(const ObjectKey& key) const {
-    return lists_all_ || (!keys_.empty() && keys_.contains(key));
+    return lists_all_ || !last_writes_.empty() || (!keys_.empty() && keys_.contains(key));
   }
-  [[nodiscard]] bool any() const { return lists_all_ || !keys_.empty(); }
+  [[nodiscard]] bool any() const { return lists_all_ || !last_writes_.empty() || !keys_.empty(); }
   void wrote(const ObjectKey& key);
   [[nodiscard]] bool has_deadlines() const { return !deadlines_.empty(); }
   // Reports the keys whose time has come, because their deletes may be minutes away. Returns the
@@ -89,6 +94,10 @@ class TrackedKeys {
   std::size_t readers_ = 0;
   std::size_t bytes_ = 0;
   std::size_t next_to_go_ = 0;  // a bucket of `keys_`
+  // The number of the last write, by a hash of the key. Empty until a remote read begins.
+  std::vector<std::uint64_t> last_writes_;
+  std::uint64_t writes_ = 0;
+  std::uint64_t cleared_ = 0;  // the writes up to this one are missing from `last_writes_`
   bool lists_all_ = false;
   bool has_changes_ = false;
   Changes changes_;

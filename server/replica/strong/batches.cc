@@ -20,6 +20,8 @@ constexpr std::size_t full_batch_bytes = 1u << 20;
 constexpr std::size_t full_answer_bytes = 4u << 20;
 // A larger answer would cost every member too much log.
 constexpr std::size_t max_receipt_bytes = 256u << 10;
+// The same for the messages that one request publishes.
+constexpr std::size_t max_published_bytes = 8u << 20;
 // Leaves room in the entry for the settings and further receipts.
 constexpr std::size_t max_batch_bytes = max_entry_payload - (2u << 20);
 
@@ -159,7 +161,8 @@ void Batches::answer(const Caller& caller, strong::Answer answer) {
   if (caller.may_write && held.answer->outcome == Outcome::done && !mutant("no_receipts")) {
     strong::Receipt& receipt = open_->mark.receipts.emplace_back(caller.process, caller.number);
     if (bytes <= max_receipt_bytes && open_->mark_bytes < full_batch_bytes) {
-      receipt.answer = std::exchange(held.answer, std::nullopt);
+      // A job must also reach a caller that can no longer apply entries.
+      receipt.answer = caller.is_try ? held.answer : std::exchange(held.answer, std::nullopt);
       open_->mark_bytes += bytes;
     }
   }
@@ -172,8 +175,20 @@ void Batches::send(const Caller& caller, strong::Answer answer) {
   pending_.want_tick();
 }
 
-void Batches::on_commit(std::function<void()> effect) {
-  open_->outputs.effects.push_back(std::move(effect));
+void Batches::publish(std::vector<wire::Message> messages) {
+  std::size_t bytes = 0;
+  for (const wire::Message& message : messages) {
+    bytes += wire::weight(message);
+  }
+  const bool fits = bytes <= max_published_bytes && !mutant("messages_not_in_mark") &&
+                    open_->transaction.bytes() + open_->mark_bytes + bytes <= max_batch_bytes;
+  open_->mark_bytes += fits ? bytes : 0;
+  for (wire::Message& message : messages) {
+    if (fits) {
+      open_->mark.receipts.push_back(strong::as_receipt(message));
+    }
+    open_->outputs.messages.push_back({std::move(message), fits});
+  }
 }
 
 void Batches::keep_for_retries(strong::RetryAnswer answer) {
@@ -274,8 +289,8 @@ void Batches::settle(Now now) {
         send(held.caller, std::move(*held.answer));
       }
     }
-    for (const auto& effect : outputs.effects) {
-      effect();
+    for (HeldMessage& held : proposed_->outputs.messages) {
+      links_.publish(std::move(held.message), held.is_in_mark);
     }
     constexpr std::uint64_t weight = 16;
     figures_.recent_commit_us = figures_.commits++ == 0

@@ -28,6 +28,7 @@ struct Caller {
   std::uint64_t process = 0;  // as in strong::Receipt
   std::uint64_t number = 0;
   bool may_write = false;
+  bool is_try = false;
 };
 
 // The first request after a tick opens a batch, and the end of the next tick proposes it. No other
@@ -49,7 +50,7 @@ class Batches {
   // Call it before the tick in which the request has run ends.
   void answer(const Caller& caller, strong::Answer answer);
   // These require an open batch.
-  void on_commit(std::function<void()> effect);
+  void publish(std::vector<wire::Message> messages);  // of one request
   void keep_for_retries(strong::RetryAnswer answer);
   [[nodiscard]] bool has_retry_answer(const OpId& id) const;
   // The settings that hold after the open batch. `renews`: a new instance of Raft begins then.
@@ -80,6 +81,7 @@ class Batches {
   // -- for the tick --
   // Answers the proposed batch if it is applied, and proposes the open one. True if it did that.
   bool end_tick(Now now);
+  void follow_clock(Now now);
   void stop();  // no further batch opens
   [[nodiscard]] bool is_stopping() const { return is_stopping_; }
   // True if this node could not apply a batch now.
@@ -98,10 +100,14 @@ class Batches {
     Caller caller;
     std::optional<strong::Answer> answer;  // none: its receipt has it
   };
+  struct HeldMessage {
+    wire::Message message;
+    bool is_in_mark = false;
+  };
   // Everything that waits for the commit of one batch.
   struct Outputs {
     std::vector<HeldAnswer> answers;
-    std::vector<std::function<void()>> effects;
+    std::vector<HeldMessage> messages;
   };
   struct OpenBatch {
     Transaction transaction;
@@ -130,7 +136,6 @@ class Batches {
   void settle(Now now);
   void abandon(const Outputs& outputs, strong::Answer::Outcome outcome);
   void send(const Caller& caller, strong::Answer answer);
-  void follow_clock(Now now);
 
   Group& group_;
   Consensus& consensus_;

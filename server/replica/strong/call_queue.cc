@@ -2,6 +2,7 @@
 
 #include <variant>
 
+#include "crdt/mutants.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -12,8 +13,17 @@ void CallQueue::receive(ConnectionId from, const Origin& sender, strong::Call ca
     return;  // a duplicate
   }
   last_number = call.number;
-  const Caller caller{from, OriginHash()(sender), call.number, call.may_write};
+  const Caller caller{from, OriginHash()(sender), call.number, call.may_write, call.options.is_try};
   early_.push_back({caller, sender.node, std::move(call), now.monotonic_us + strong_timeout_us});
+}
+
+// The halves of a split may part before such a caller has the outcome. It redirects its client
+// instead, since it applies the plan before it passes the answer on.
+bool CallQueue::is_from_other_half(const Queued& queued) const {
+  const SplitPlan* const plan = group_.shard().plan();
+  return plan != nullptr && plan->moves.has(queued.node) &&
+         std::holds_alternative<strong::RedisRequest>(queued.call.body) &&
+         !mutant("leader_serves_other_half");
 }
 
 void CallQueue::update(const std::optional<strong::Leadership>& own, Now now) {
@@ -26,6 +36,10 @@ void CallQueue::update(const std::optional<strong::Leadership>& own, Now now) {
   });
   const auto is_returned = [&](const Queued& queued) {
     const bool may_run = queued.call.leadership == own;
+    if (may_run && is_from_other_half(queued)) {
+      batches_.answer(queued.caller, {});
+      return true;
+    }
     if (may_run && now.monotonic_us < queued.until_us &&
         last_numbers_.contains(queued.caller.connection)) {
       return false;

@@ -37,6 +37,8 @@ class CallQueue {
   [[nodiscard]] std::vector<ConnectionId> take_closed() { return std::exchange(closed_, {}); }
 
  private:
+  [[nodiscard]] bool is_from_other_half(const Queued& queued) const;
+
   const Group& group_;
   Batches& batches_;
   const StrongLinks& links_;

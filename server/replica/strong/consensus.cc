@@ -55,11 +55,21 @@ void Consensus::follow_settings(Now now) {
   log_ = {};
   abstention_.clear();
   const bool may_have_voted = std::exchange(may_have_voted_, false);
+  succession_ = {};
+  if (may_have_voted) {
+    start_ = {{instance_}};
+  }
   if (!settings.is_voter(group_.self().node)) {
     return;
   }
   auto state = may_have_voted && !mutant("voter_forgets") ? log_.recover(store_, instance_)
                                                           : strong::RaftState(instance_);
+  if (may_have_voted) {
+    start_ =
+        state
+            ? std::optional(strong::VoterPosition{{instance_, state->term()}, state->last_index()})
+            : std::nullopt;
+  }
   if (state) {
     begin(std::move(*state), now);
   } else if (settings.voters.size() == 1 || mutant("amnesiac_votes")) {
@@ -82,14 +92,20 @@ void Consensus::begin(strong::RaftState state, Now now) {
       std::move(state), raft_ms(now));
 }
 
-void Consensus::receive(std::uint64_t from, strong::RaftMessage message, Now now) {
+strong::VoterPosition Consensus::receive(std::uint64_t from, strong::RaftMessage message, Now now) {
+  const strong::Leadership term{message.instance, message.term};
+  const bool is_reply = std::holds_alternative<strong::AppendReply>(message.body);
   auto* append = std::get_if<strong::Append>(&message.body);
   if (batch_bytes(append) > 0 && !group_.has_room_to_delete(batch_bytes(append))) {
     append->entry.reset();
   }
-  if (voter_) {
+  const auto of_leader = append != nullptr ? strong::VoterPosition{term, append->commit_index}
+                                           : strong::VoterPosition{};
+  if (voter_ && succession_.may_receive(message)) {
     voter_->receive(from, std::move(message), group_.applied(), raft_ms(now));
   }
+  return is_reply && leadership() == term ? strong::VoterPosition{term, voter_->match_index(from)}
+                                          : of_leader;
 }
 
 void Consensus::advance(Now now) {
@@ -119,6 +135,26 @@ bool Consensus::propose(strong::Batch batch, Now now) {
   return voter_ && voter_->propose(std::move(batch), raft_ms(now));
 }
 
+void Consensus::check_progress(bool is_stalled, Now now) {
+  if (!voter_) {
+    return;
+  }
+  const std::vector<std::uint64_t>& voters = group_.strong().settings()->voters;
+  std::vector<std::uint64_t> connected = voters;
+  std::erase_if(connected,
+                [&](std::uint64_t node) { return replicator_.link_to(node) == nullptr; });
+  const strong::RaftState& state = voter_->state();
+  const std::uint64_t applied = group_.applied().at(instance_.origin);
+  succession_.update({.is_stalled = is_stalled || !voter_->committed(group_.applied()).empty(),
+                      .awaited_sync = voter_->awaited_sync(),
+                      .awaited_dot = applied < state.last_dot(state.last_index()) ? applied + 1 : 0,
+                      .knows_leader = voter_->leader() != 0},
+                     std::move(connected), voters.size(), now);
+  if (!succession_.is_eligible() && !succession_.successors().empty()) {
+    hand_over(now);
+  }
+}
+
 bool Consensus::end_tick(Now now) {
   if (!voter_) {
     return false;
@@ -144,7 +180,7 @@ bool Consensus::end_tick(Now now) {
 // Raft repeats an entry with each heartbeat, and the copies of a large one would fill a slow link.
 void Consensus::send(strong::RaftSend send, Now now) {
   const Link* const link = replicator_.link_to(send.to);
-  if (link == nullptr) {
+  if (link == nullptr || !succession_.may_send(send.message)) {
     return;
   }
   if (auto* append = std::get_if<strong::Append>(&send.message.body);
@@ -169,7 +205,7 @@ void Consensus::synced(std::uint64_t position) {
 
 void Consensus::hand_over(Now now) {
   if (leadership() && !voter_->is_handing_over() && group_.strong().settings()->voters.size() > 1) {
-    (void)voter_->hand_over(raft_ms(now));
+    (void)voter_->hand_over(raft_ms(now), succession_.successors());
   }
 }
 
@@ -185,10 +221,6 @@ bool Consensus::may_propose() const {
   return leadership() && !voter_->is_handing_over() &&
          group_.applied().at(instance_.origin) ==
              voter_->state().last_dot(voter_->state().last_index());
-}
-
-bool Consensus::has_unapplied_commit() const {
-  return voter_ && !voter_->committed(group_.applied()).empty();
 }
 
 // An abstention lasts over a restart because its corrupt record stays.

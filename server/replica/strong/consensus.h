@@ -8,6 +8,7 @@
 
 #include "server/replica/base/clock.h"
 #include "server/replica/strong/links.h"
+#include "server/replica/strong/succession.h"
 #include "server/replica/strong/voter_log.h"
 #include "server/strong/voter.h"
 
@@ -26,21 +27,27 @@ class Consensus {
   // -- in each tick, in this order --
   // Begins a new instance when the settings name one.
   void follow_settings(Now now);
-  void receive(std::uint64_t from, strong::RaftMessage message, Now now);
+  // Returns a position that the message proves to be on the disk of its sender.
+  [[nodiscard]] strong::VoterPosition receive(std::uint64_t from, strong::RaftMessage message,
+                                              Now now);
   void advance(Now now);
   // True if the batch is in this node's log. It may still lose to a batch of a later leader.
   [[nodiscard]] bool propose(strong::Batch batch, Now now);
+  // Hands over if this node leads and is ineligible. `is_stalled`: it could not run a batch now.
+  void check_progress(bool is_stalled, Now now);
   // Adds Raft's writes to the record of the tick. True if the log must be synced soon.
   [[nodiscard]] bool end_tick(Now now);
 
   void synced(std::uint64_t position);
   void hand_over(Now now);
+  [[nodiscard]] Succession& succession() { return succession_; }
 
   // Set while this node leads.
   [[nodiscard]] std::optional<strong::Leadership> leadership() const;
   // True if it leads, and V has every batch of its log.
   [[nodiscard]] bool may_propose() const;
-  [[nodiscard]] bool has_unapplied_commit() const;
+  // The position that this process has read from its disk; nullopt if that was unreadable.
+  [[nodiscard]] const std::optional<strong::VoterPosition>& start() const { return start_; }
   // Why this voter takes no part in its instance; empty if it does.
   [[nodiscard]] const std::string& abstention() const { return abstention_; }
   // The log may be cut up to here.
@@ -68,6 +75,8 @@ class Consensus {
   Dot instance_;
   std::optional<strong::Voter> voter_;
   VoterLog log_;
+  Succession succession_;
+  std::optional<strong::VoterPosition> start_ = strong::VoterPosition{};
   std::string abstention_;
   std::uint64_t noticed_commit_ = 0;                    // a dot of S
   std::map<std::uint64_t, LargeAppend> large_appends_;  // the latest one, by voter

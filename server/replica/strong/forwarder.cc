@@ -15,6 +15,9 @@ namespace {
 constexpr std::uint64_t silence_us = 500'000;
 // A script may run for a minute.
 constexpr std::uint64_t max_answer_us = 60 * second_us + strong_timeout_us;
+// A node with a full disk or in a state transfer applies no entries. Its client then gets an
+// element without the writes before it, because the element would otherwise be lost.
+constexpr std::uint64_t max_element_delay_us = 500'000;
 // Above this a call does not fit into a frame.
 constexpr std::size_t max_call_bytes = 72u << 20;
 
@@ -63,6 +66,18 @@ void Forwarder::abandon(std::uint64_t id) {
   } else if (const auto unsent = unsent_.find(id); unsent != unsent_.end()) {
     unsent->second.is_abandoned = true;
   }
+}
+
+bool Forwarder::withdraw(std::uint64_t id) {
+  const auto unsent = unsent_.extract(mutant("closed_client_tries") ? 0 : id);
+  bytes_ -= unsent ? unsent.mapped().bytes : 0;
+  return !unsent.empty();
+}
+
+bool Forwarder::awaits_element() const {
+  return std::ranges::any_of(sent_,
+                             [](const auto& one) { return one.second.may_take_element(); }) ||
+         std::ranges::any_of(answered_, &Forwarded::may_take_element, &Answered::forwarded);
 }
 
 // ---------------------------------------------------------------- the leader
@@ -130,17 +145,14 @@ bool Forwarder::send(Now now) {
 Forwarder::Forwarded Forwarder::take_sent(Calls::iterator sent) {
   Forwarded forwarded = std::move(sent_.extract(sent).mapped());
   numbers_.erase(forwarded.id);
-  sent_bytes_ -= forwarded.is_blocked ? 0 : forwarded.bytes;
+  sent_bytes_ -= forwarded.bytes;
   return forwarded;
 }
 
-void Forwarder::send_again(Forwarded forwarded, Now now) {
+void Forwarder::send_again(Forwarded forwarded) {
   if (forwarded.is_abandoned) {
-    bytes_ -= forwarded.bytes;
+    finish(std::move(forwarded), std::unexpected(no_quorum_error()));
     return;
-  }
-  if (std::exchange(forwarded.is_blocked, false)) {
-    forwarded.since_us = now.monotonic_us;
   }
   forwarded.orphaned_us.reset();
   forwarded.may_have_run = false;
@@ -152,23 +164,20 @@ void Forwarder::send_again(Forwarded forwarded, Now now) {
 void Forwarder::receive(ConnectionId from, strong::CallAnswer answer, Now now) {
   using enum strong::Answer::Outcome;
   const auto sent = sent_.find(answer.number);
-  if (sent == sent_.end() || sent->second.connection != from) {
+  // A leader of version 0.3.0 blocks a try for a millisecond, and then answers again.
+  if (sent == sent_.end() || answer.answer.outcome == blocked ||
+      (sent->second.connection != from && sent->second.connection != 0)) {
     return;
   }
   Forwarded& forwarded = sent->second;
-  if (answer.answer.outcome == blocked) {
-    if (forwarded.done && !std::exchange(forwarded.is_blocked, true)) {
-      sent_bytes_ -= forwarded.bytes;
-      forwarded.done(std::move(answer.answer));
-    }
-  } else if (answer.answer.outcome == done) {
+  if (answer.answer.outcome == done) {
     forwarded.since_us = now.monotonic_us;
     answered_.push_back({take_sent(sent), std::move(answer)});
   } else if (answer.answer.outcome == not_run || mutant("unknown_runs_again")) {
     if (leader_ && forwarded.call.leadership == latest_) {
       lose_leader();  // until its next announcement, so that the call does not bounce
     }
-    send_again(take_sent(sent), now);
+    send_again(take_sent(sent));
   } else {
     give_up(take_sent(sent), true);
   }
@@ -196,7 +205,7 @@ void Forwarder::take_receipts() {
 
 // An orphan is a call whose leader is no longer heard. That leader cannot commit anything behind
 // the first batch of a later one. So a call without a receipt up to there has not run, and never
-// will.
+// will. A mark of another origin S proves nothing: this node may lack the end of the earlier one.
 void Forwarder::check_sent(Now now) {
   next_check_us_ = now.monotonic_us + second_us;
   const strong::Leadership& applied = group_.strong().mark().leadership;
@@ -206,15 +215,18 @@ void Forwarder::check_sent(Now now) {
     if (leader_ && forwarded.call.leadership == latest_ &&
         forwarded.connection == leader_->connection) {
       forwarded.orphaned_us.reset();
-      if (!forwarded.is_blocked && now.monotonic_us >= forwarded.since_us + max_answer_us) {
+      if (now.monotonic_us >= forwarded.since_us + max_answer_us) {
         give_up(take_sent(sent), true);
       }
       continue;
     }
     forwarded.orphaned_us = forwarded.orphaned_us.value_or(now.monotonic_us);
-    const bool has_not_run = forwarded.call.leadership < applied && !forwarded.may_have_run;
+    const strong::Leadership& asked = forwarded.call.leadership;
+    const bool has_not_run =
+        asked < applied && !forwarded.may_have_run &&
+        (asked.instance.origin == applied.instance.origin || mutant("any_mark_proves_not_run"));
     if (has_not_run || (leader_ && (!forwarded.call.may_write || mutant("unknown_runs_again")))) {
-      send_again(take_sent(sent), now);
+      send_again(take_sent(sent));
     } else if (now.monotonic_us >= *forwarded.orphaned_us + strong_timeout_us) {
       give_up(take_sent(sent), true);
     } else {
@@ -228,7 +240,9 @@ void Forwarder::check_sent(Now now) {
 void Forwarder::deliver(Now now) {
   take_receipts();
   for (Answered& one : std::exchange(answered_, {})) {
-    if (one.answer.after.n == 0 || group_.applied().covers(one.answer.after) ||
+    const bool is_urgent = one.forwarded.may_take_element() && !mutant("element_awaits_entries") &&
+                           now.monotonic_us >= one.forwarded.since_us + max_element_delay_us;
+    if (one.answer.after.n == 0 || group_.applied().covers(one.answer.after) || is_urgent ||
         mutant("answer_before_context")) {
       finish(std::move(one.forwarded), std::move(one.answer.answer));
     } else if (now.monotonic_us >= one.forwarded.since_us + strong_timeout_us) {

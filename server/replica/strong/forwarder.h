@@ -21,8 +21,7 @@ class PendingEffects;
 // Runs on: main thread.
 class Forwarder {
  public:
-  // An answer with the outcome `done`, perhaps after one with `blocked`. An error has the reason
-  // `no_quorum` or `outcome_unknown`.
+  // An answer with the outcome `done`. An error has the reason `no_quorum` or `outcome_unknown`.
   using Result = std::expected<strong::Answer, wire::Error>;
   using Done = std::function<void(Result)>;
 
@@ -47,6 +46,8 @@ class Forwarder {
   std::uint64_t forward(strong::Call call, Done done, Now now);
   // The client is gone, so its call is not repeated.
   void abandon(std::uint64_t id);
+  // Drops the call if it has not been sent. False if it is on its way.
+  [[nodiscard]] bool withdraw(std::uint64_t id);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
   // -- for the tick --
@@ -55,7 +56,7 @@ class Forwarder {
   void receive(ConnectionId from, strong::CallAnswer answer, Now now);
   // Returns true if a call went to another node.
   bool send(Now now);
-  // Passes on the answers that V covers.
+  // Passes on the answers that V covers, and those of tries that have waited too long for that.
   void deliver(Now now);
 
   [[nodiscard]] const std::optional<Leader>& leader() const { return leader_; }
@@ -64,6 +65,8 @@ class Forwarder {
     return leader_ ? 0 : now.monotonic_us - heard_us_.value_or(now.monotonic_us);
   }
   [[nodiscard]] bool awaits_answers() const { return sent_bytes_ > 0 || !answered_.empty(); }
+  // True while the leader may have taken an element for a client that lacks the reply.
+  [[nodiscard]] bool awaits_element() const;
   [[nodiscard]] const Figures& figures() const { return figures_; }
 
  private:
@@ -75,9 +78,10 @@ class Forwarder {
     std::uint64_t since_us = 0;  // of its wait for a leader, for an answer, or for V
     std::optional<std::uint64_t> orphaned_us = {};
     ConnectionId connection = 0;
-    bool is_blocked = false;
     bool is_abandoned = false;
     bool may_have_run = false;  // although no receipt has its answer
+
+    [[nodiscard]] bool may_take_element() const { return call.options.is_try && call.may_write; }
   };
   struct Answered {
     Forwarded forwarded;
@@ -88,7 +92,7 @@ class Forwarder {
   void take_receipts();
   void check_sent(Now now);
   [[nodiscard]] Forwarded take_sent(Calls::iterator sent);
-  void send_again(Forwarded forwarded, Now now);
+  void send_again(Forwarded forwarded);
   void finish(Forwarded forwarded, Result result);
   void give_up(Forwarded forwarded, bool may_have_run);
   void lose_leader();
@@ -110,7 +114,7 @@ class Forwarder {
   std::map<std::uint64_t, std::uint64_t> numbers_;  // of the sent calls, by id
   std::vector<Answered> answered_;
   std::size_t bytes_ = 0;
-  std::size_t sent_bytes_ = 0;  // without blocked calls
+  std::size_t sent_bytes_ = 0;
   Figures figures_;
 };
 

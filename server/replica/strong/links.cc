@@ -1,5 +1,7 @@
 #include "server/replica/strong/links.h"
 
+#include <algorithm>
+
 #include "server/replica/replication/replicator.h"
 #include "server/strong/codec.h"
 
@@ -8,8 +10,32 @@ namespace starling::replica {
 void StrongLinks::send(ConnectionId to, strong::Message message) {
   if (to == own_connection) {
     own_.push_back({to, self_, std::move(message)});
-  } else {
-    replicator_.send_strong(to, strong::encode(message));
+    return;
+  }
+  if (auto* call = std::get_if<strong::Call>(&message);
+      call != nullptr && call->options != strong::CallOptions{} &&
+      std::ranges::count(current_members(), to) == 0) {
+    call->options = {};
+  }
+  replicator_.send_strong(to, strong::encode(message));
+}
+
+std::vector<ConnectionId> StrongLinks::current_members() const {
+  std::vector<ConnectionId> current;
+  for (const Link* link : replicator_.links()) {
+    if (link->feature_level >= wire::call_options_feature) {
+      current.push_back(link->connection);
+    }
+  }
+  return current;
+}
+
+void StrongLinks::publish(wire::Message message, bool is_in_mark) {
+  Channels& channels = replicator_.channels();
+  channels.publish(message.channel, message.text, message.to_shard,
+                   is_in_mark ? current_members() : std::vector<ConnectionId>());
+  if (!is_in_mark) {
+    channels.heard({{std::move(message)}});
   }
 }
 

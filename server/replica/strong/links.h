@@ -31,12 +31,17 @@ class StrongLinks {
   void send(ConnectionId to, strong::Message message);
   // To all members and this node.
   void send_to_all(const strong::Message& message);
+  // Passes on a message that a batch has published to the nodes that do not get it from the mark.
+  void publish(wire::Message message, bool is_in_mark);
   // The messages since the last call, without malformed ones.
   [[nodiscard]] std::vector<Received> take();
   [[nodiscard]] bool is_open(ConnectionId connection) const;
   [[nodiscard]] bool has_own_messages() const { return !own_.empty(); }
 
  private:
+  // The members that know the options of calls, and deliver the messages in marks.
+  [[nodiscard]] std::vector<ConnectionId> current_members() const;
+
   Replicator& replicator_;
   Origin self_;
   std::vector<Received> own_;

@@ -11,9 +11,6 @@ namespace starling::replica {
 namespace {
 
 constexpr std::uint64_t strong_heartbeat_us = 100'000;
-constexpr std::uint64_t max_stall_us = second_us;
-// A node that starts continues the clock of S from the last mark, so this bounds its error.
-constexpr std::uint64_t idle_mark_us = 10 * second_us;
 constexpr std::size_t native_calls_per_batch = 512;
 
 }  // namespace
@@ -31,7 +28,8 @@ StrongKeys::StrongKeys(const Parts& parts)
       removals_(parts.removals),
       forwarder_(group_, links_, pending_, config_.window()),
       calls_(group_, batches_, links_),
-      administration_(group_, replicator_, batches_, config_.random_seed) {}
+      administration_(group_, replicator_, batches_, config_.random_seed),
+      rollback_check_(group_, replicator_, links_, pending_) {}
 
 // ---------------------------------------------------------------- native clients
 
@@ -83,21 +81,30 @@ std::optional<strong::Answer> StrongKeys::run_native(const wire::Request& reques
 
 void StrongKeys::run(Effects& effects, Now now) {
   if (group_.strong().settings() == nullptr) {
-    (void)links_.take();  // their senders repeat them
+    for (const auto& [connection, sender, message] : links_.take()) {  // the others are repeated
+      if (const auto* history = std::get_if<strong::VoterHistory>(&message)) {
+        rollback_check_.check(connection, *history, consensus_.start());
+      }
+    }
     return;
   }
   now_ = now;
   administration_.follow_split(now);
   consensus_.follow_settings(now);
+  rollback_check_.follow_voters();
   has_led_ = leads();
   receive(now);
   has_led_ = has_led_ || leads();
   consensus_.advance(now);
+  replicator_.channels().heard({group_.strong().take_messages()});
   // The other voters and the leader wait for our own entries.
   if (batches_.end_tick(now)) {
     replicator_.hurry();
   }
-  hand_over_if_stalled(now);
+  consensus_.check_progress(batches_.is_stalled() || !group_.has_room_to_grow(0), now);
+  if (batches_.is_stopping() && batches_.is_idle() && !mutant("leader_just_stops")) {
+    consensus_.hand_over(now);
+  }
   send_heartbeats(effects, now);
   receive(now);
   if (forwarder_.send(now)) {
@@ -115,7 +122,11 @@ void StrongKeys::run(Effects& effects, Now now) {
 void StrongKeys::receive(Now now) {
   for (auto& [connection, sender, message] : links_.take()) {
     if (auto* raft = std::get_if<strong::RaftMessage>(&message)) {
-      consensus_.receive(sender.node, std::move(*raft), now);
+      rollback_check_.note(sender, consensus_.receive(sender.node, std::move(*raft), now));
+    } else if (const auto* history = std::get_if<strong::VoterHistory>(&message)) {
+      rollback_check_.check(connection, *history, consensus_.start());
+    } else if (std::holds_alternative<strong::Ineligible>(message)) {
+      consensus_.succession().note_ineligible(sender.node, now);
     } else if (const auto* announcement = std::get_if<strong::Announcement>(&message)) {
       if (announcement->leadership.instance >= group_.strong().settings()->instance) {
         forwarder_.receive(connection, sender.node, *announcement, now);
@@ -137,13 +148,18 @@ void StrongKeys::send_heartbeats(Effects& effects, Now now) {
   }
   next_heartbeat_us_ = (now.monotonic_us / strong_heartbeat_us + 1) * strong_heartbeat_us;
   if (std::exchange(announced_, leadership) != leadership) {
+    announced_us_ = now.monotonic_us;
     pending_.report(Severity::info, leadership ? "this node leads the strong keys, in term " +
                                                      std::to_string(leadership->term)
                                                : "this node no longer leads the strong keys");
   }
+  const bool is_eligible = consensus_.succession().is_eligible();
+  if (!is_eligible) {
+    links_.send_to_all(strong::Ineligible{});
+  }
   if (leadership) {
     const bool is_stalled =
-        (stalled_since_us_ && now.monotonic_us >= *stalled_since_us_ + max_stall_us) ||
+        !is_eligible ||
         (!batches_.is_idle() && now.monotonic_us >= batches_.opened_us() + strong_timeout_us);
     links_.send_to_all(
         strong::Announcement{*leadership, batches_.figures().recent_commit_us, is_stalled});
@@ -156,19 +172,14 @@ void StrongKeys::send_heartbeats(Effects& effects, Now now) {
   effects.sync_soon = effects.sync_soon || !group_.durable().covers(group_.strong().settings_dot());
 }
 
-// Its heartbeats would keep the others from electing a leader that works.
-void StrongKeys::hand_over_if_stalled(Now now) {
-  const bool is_stalled = leads() && (batches_.is_stalled() || consensus_.has_unapplied_commit() ||
-                                      !group_.has_room_to_grow(0));
-  stalled_since_us_ =
-      is_stalled ? std::optional(stalled_since_us_.value_or(now.monotonic_us)) : std::nullopt;
-  const bool is_due = batches_.is_stopping()
-                          ? batches_.is_idle() && !mutant("leader_just_stops")
-                          : is_stalled && now.monotonic_us >= *stalled_since_us_ + max_stall_us &&
-                                !mutant("stalled_leader_stays");
-  if (is_due) {
-    consensus_.hand_over(now);
-  }
+// A node that starts continues the clock of S from the last mark, so this bounds its error. No
+// other node keeps the time for a sole voter. It begins with short intervals, so that TTLs end even
+// if it crashes again and again.
+std::uint64_t StrongKeys::idle_mark_us() const {
+  constexpr std::uint64_t max_us = 10 * second_us;
+  const std::uint64_t led_us = batches_.opened_us() - std::min(batches_.opened_us(), announced_us_);
+  return group_.strong().settings()->voters.size() > 1 ? max_us
+                                                       : std::clamp(led_us, second_us, max_us);
 }
 
 // The batch that these open stays open until the next tick, so that Redis clients get a share.
@@ -179,7 +190,7 @@ void StrongKeys::run_own_requests(Now now) {
   administration_.act_on_confirmations(now);
   // Callers of the last leader wait for the first mark of this one.
   if (group_.strong().mark().leadership != consensus_.leadership() || group_.plan_awaits_batch() ||
-      now.monotonic_us >= batches_.opened_us() + idle_mark_us) {
+      now.monotonic_us >= batches_.opened_us() + idle_mark_us()) {
     (void)batches_.run([](Transaction&) {}, now);
   }
   while (expiry_.has_strong_due() && batches_.can_run()) {
@@ -203,6 +214,10 @@ void StrongKeys::run_own_requests(Now now) {
 // ---------------------------------------------------------------- the end
 
 void StrongKeys::stop(Now now) {
+  // The next process continues the clock of S from this mark.
+  if (group_.strong().settings() != nullptr && batches_.can_run() && !mutant("no_mark_at_stop")) {
+    (void)batches_.run([](Transaction&) {}, now);
+  }
   batches_.stop();
   stopped_us_ = now.monotonic_us;
 }
@@ -216,7 +231,8 @@ bool StrongKeys::may_disconnect(Now now) {
                        (passed_us < min_us || !batches_.is_idle() || forwarder_.awaits_answers() ||
                         (leads() && settings->voters.size() > 1 && !mutant("leader_just_stops")));
   pending_.wake_at(now.monotonic_us + min_us);
-  return !is_busy || passed_us >= second_us;
+  return (!is_busy || passed_us >= second_us) &&
+         (!forwarder_.awaits_element() || passed_us >= strong_timeout_us);
 }
 
 // ---------------------------------------------------------------- status

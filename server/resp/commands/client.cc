@@ -240,8 +240,7 @@ void kill(Call& call) {
   for (const auto& [id, session] : call.server.sessions()) {
     if (!session->closing() && session->proxy() == nullptr &&
         who->include(*session, call.session)) {
-      session->close();
-      session->schedule_flush();  // the listener looks at sessions with pending output
+      session->kill();
       ++killed;
     }
   }
@@ -407,8 +406,7 @@ void unblock(Call& call) {
   const auto how = error ? Waiters::End::error : Waiters::End::timeout;
   const bool ended =
       found != sessions.end() && found->second->proxy() == nullptr &&
-      (call.server.waiters().end(*found->second, how) ||
-       found->second->forwarding().interrupt(how) || found->second->blocked().interrupt(how));
+      (call.server.waiters().end(*found->second, how) || found->second->blocked().interrupt(how));
   call.reply.integer(ended ? 1 : 0);
 }
 

@@ -147,9 +147,54 @@ std::optional<std::vector<GroupRead>> offered_reads(Call& call, const StreamRead
   return reads;
 }
 
+void wait_for_group(Call& call, const StreamReadOptions& options,
+                    std::optional<Deferral> deferral) {
+  std::vector<ObjectKey> keys;
+  for (const std::string_view key : call.args.subspan(options.keys, options.streams)) {
+    keys.push_back({call.db, key});
+  }
+  wait_for_keys(call, keys, ObjectType::stream, options.timeout_ms.value_or(0),
+                {.group = std::string(call[options.group])}, std::move(deferral));
+}
+
+// The same as in take_or_wait, for the local copy of a strong stream.
+void try_or_wait(Call& call, const StreamReadOptions& options) {
+  Waiters& waiters = call.server.waiters();
+  if (const ObjectKey* const offered = waiters.offered()) {
+    Object object = call.object(offered->key.view());
+    ConsumerGroup group(object, std::string(call[options.group]));
+    if (!group.exists()) {
+      answer_gone(call, object);
+      return;
+    }
+    bool has_entry = false;
+    ConsumerGroup::Read read{call[options.consumer], 1, options.keeps, {}};
+    read.may_stop = true;
+    read.may_deliver = [&](const DottedCell&) {
+      has_entry = true;
+      return false;
+    };
+    if (group.read(read, {}).has_stopped) {
+      call.session.block(BlockReason::time_slice);
+      return;
+    }
+    const auto entries = static_cast<std::uint64_t>(group.lag().value_or(0));
+    const std::uint64_t readers = options.count == 0 ? 1 : entries / options.count;
+    if (has_entry && !call.tx->error() &&
+        waiters.begin_try(call.session, std::max<std::uint64_t>(readers, 1))) {
+      return;
+    }
+  }
+  wait_for_group(call, options, std::nullopt);
+}
+
 void xreadgroup(Call& call) {
   const auto options = stream_read_options(call);
   if (!options || !call.elements_fit(options->consumer, call.size())) {
+    return;
+  }
+  if (call.reads_copy) {
+    try_or_wait(call, *options);
     return;
   }
   const std::string group_name(call[options->group]);
@@ -189,12 +234,7 @@ void xreadgroup(Call& call) {
   } else if (is_unfinished) {
     call.session.block(BlockReason::time_slice);
   } else if (waits) {
-    std::vector<ObjectKey> keys;
-    for (std::size_t i = 0; i < options->streams; ++i) {
-      keys.push_back({call.db, call[options->keys + i]});
-    }
-    wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms, {.group = group_name},
-                  std::move(deferral));
+    wait_for_group(call, *options, std::move(deferral));
   } else {
     call.reply.nil_array();
   }

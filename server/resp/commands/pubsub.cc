@@ -136,7 +136,7 @@ void publish(Call& call) {
   if (name_fits(call, "channel's name", call[1], max_channel_bytes)) {
     if (call.session.executor().defers_messages()) {
       call.session.effects().script_output().publish(
-          {space, std::string(call[1]), std::string(call[2])});
+          {std::string(call[1]), std::string(call[2]), space == Space::shard});
       call.reply.integer(static_cast<std::int64_t>(call.server.pubsub().reach(space, call[1])));
       return;
     }

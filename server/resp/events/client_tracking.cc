@@ -110,12 +110,17 @@ void ClientTracking::stop(Session& session) {
   }
 }
 
+bool ClientTracking::wants_reads(const Session& session) {
+  const Tracking* const how = session.tracking.get();
+  return how != nullptr && !how->bcast &&
+         (how->optin ? how->caching : !(how->optout && how->caching));
+}
+
 void ClientTracking::remember(const Session& session, const Call& call, bool is_forwarded) {
-  const Tracking& how = *session.tracking;
-  const bool wants = how.optin ? how.caching : !(how.optout && how.caching);
-  // A script's commands are remembered one by one. If it runs at the leader, its KEYS are.
+  // A script's commands are remembered one by one. If it runs at the leader, its KEYS are, because
+  // a leader of version 0.3.0 does not name the keys that it has read.
   const bool reads = runs_scripts(call.info) ? is_forwarded : call.info.has(flag::readonly);
-  if (how.bcast || !wants || !reads) {
+  if (!wants_reads(session) || !reads) {
     return;
   }
   session.tracking->has_read = true;

@@ -50,6 +50,8 @@ class ClientTracking {
   void stop(Session& session);
   // True if any client is tracked.
   [[nodiscard]] bool any() const { return clients_ > 0; }
+  // True if the keys that the current request of the session reads must be remembered.
+  [[nodiscard]] static bool wants_reads(const Session& session);
   // Called before a command of a tracked session reads.
   void remember(const Session& session, const Call& call, bool is_forwarded = false);
   // Sends the changes since the last call. `writer` is the session that made them; 0: another one.

@@ -27,7 +27,7 @@ void ScriptLog::write(bool warns, std::string_view line) {
   backend_.log_line(warns, line);
 }
 
-void ScriptOutput::publish(Message message) {
+void ScriptOutput::publish(wire::Message message) {
   message_bytes_ += sizeof message + message.channel.size() + message.text.size();
   messages_.push_back(std::move(message));
 }
@@ -132,17 +132,15 @@ void ScriptOutput::take_lua_changes(bool kept) {
 
 void ScriptOutput::take_messages(bool kept) {
   message_bytes_ = 0;
-  auto publish = [&server = server_, messages = std::exchange(messages_, {})] {
-    for (const Message& message : messages) {
-      const std::size_t told =
-          server.pubsub().publish(message.space, message.channel, message.text);
-      server.backend().want_tick(told * message.text.size());
-    }
-  };
+  auto messages = std::exchange(messages_, {});
   if (kept && is_in_batch_) {
-    server_.backend().replica().batches().on_commit(std::move(publish));
+    server_.backend().replica().batches().publish(std::move(messages));
   } else if (kept) {
-    publish();
+    for (const auto& [channel, text, to_shard] : messages) {
+      const std::size_t told =
+          server_.pubsub().publish(to_shard ? Space::shard : Space::channel, channel, text);
+      server_.backend().want_tick(told * text.size());
+    }
   }
 }
 

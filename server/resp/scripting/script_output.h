@@ -42,12 +42,7 @@ class ScriptOutput {
   // `is_in_batch`: messages also wait for the commit of the open batch.
   ScriptOutput(Server& server, bool is_in_batch) : server_(server), is_in_batch_(is_in_batch) {}
 
-  struct Message {
-    Space space;
-    std::string channel;
-    std::string text;
-  };
-  void publish(Message message);
+  void publish(wire::Message message);
   [[nodiscard]] std::size_t message_bytes() const { return message_bytes_; }
   void monitor(std::string line);
   void log(bool warns, std::string_view line);
@@ -105,7 +100,7 @@ class ScriptOutput {
   bool is_in_batch_;
   bool has_lua_changes_ = false;
   std::vector<DenialLog::Entry> denials_;
-  std::vector<Message> messages_;
+  std::vector<wire::Message> messages_;
   std::size_t message_bytes_ = 0;
   std::vector<std::string> monitored_;
   std::size_t monitored_bytes_ = 0;

@@ -35,7 +35,6 @@ enum class BlockReason : std::uint8_t {
   password_hash,   // Server::wake, when the hash is computed
   unread_replies,  // the listener ends its backpressure
   leader,          // Forwarding, when the leader of strong keys has answered
-  leader_element,  // the same, while its Proxy waits for an element
 };
 
 // A command blocks by calling `block` and returning. The session discards its reply, saves its
@@ -51,7 +50,7 @@ class BlockedState {
   [[nodiscard]] bool is_open_ended() const {
     return reason_ == BlockReason::element || reason_ == BlockReason::replication ||
            reason_ == BlockReason::log_sync || reason_ == BlockReason::write_pause ||
-           reason_ == BlockReason::leader_element || reason_ == BlockReason::change;
+           reason_ == BlockReason::change;
   }
   // For INFO and CLIENT LIST. A request that is on its way to the leader counts as running.
   [[nodiscard]] bool shows_as_blocked() const {

@@ -169,10 +169,16 @@ void Executor::run_on_data(const Command& command, Args args) {
     return;
   }
   ExecOptions options = options_for(info, args);
+  const bool reads_copy = info.has(flag::blocking) && server_.waiters().reads_copy(session_);
+  if (reads_copy) {
+    options.writes = false;
+    options.keys = replica::Replica::Keys::any;
+  }
   progress_.may_become_long = options.most_cells.has_value();
   const auto work = [&](replica::Transaction& transaction) {
     Call call = make_call(info, args, session_.reply());
-    call.may_wait = true;
+    call.may_wait = !runs_try();
+    call.reads_copy = reads_copy;
     invoke_in(transaction, call, command.run);
   };
   begin_run();
@@ -204,7 +210,7 @@ void Executor::run_reading(const replica::Replica::CommandFn& work) {
 // A command that may wait is not stopped early: its client would enter the queue of Waiters twice.
 Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) {
   const Options& limits = server_.options();
-  const bool may_stop = !may_wait(info, args);
+  const bool may_stop = !may_wait(info, args) || runs_try();
   ExecOptions options = demand_of(info, args);
   options.keys = keys();
   if (limits.start_long && may_stop && !is_one_entry(info)) {
@@ -325,10 +331,13 @@ replica::Replica::Keys Executor::keys() const {
   return session_.proxy() == nullptr ? ordinary : reservation_ ? reserved : strong;
 }
 
+bool Executor::runs_try() const {
+  return session_.proxy() != nullptr && session_.proxy()->runs_try();
+}
+
 void Executor::block_on_batch() {
   const RequestState& request = session_.request();
-  if (request.now_us() < request.arrived_us() + replica::strong_timeout_us ||
-      server_.waiters().hold(session_)) {
+  if (request.now_us() < request.arrived_us() + replica::strong_timeout_us) {
     session_.block(BlockReason::batch);
   } else {
     refuse(replica::no_quorum_error());
@@ -344,7 +353,6 @@ bool Executor::reserve_batch() {
   return reservation_ && batches.is_idle() && batches.can_run(/*is_long=*/true);
 }
 
-// The keys of the request are not those of this kind of session.
 void Executor::pass_on() {
   session_.blocked().unblock();
   session_.proxy() != nullptr ? session_.proxy()->hand_back() : session_.forwarding().demand();
@@ -476,6 +484,8 @@ bool Executor::run_in_script(const Call& script, const Command& command, Args ar
   call.tx = &transaction;
   if (session_.tracking) {
     server_.client_tracking().remember(session_, call);
+  } else if (session_.proxy() != nullptr) {
+    session_.proxy()->note_reads(call);
   }
   reply.on_overflow([this] { fail_for_large_reply(); });
   session_.effects().collect_events(call, [&] {

@@ -33,6 +33,8 @@ class Executor {
   void run_reading(const replica::Replica::CommandFn& work);
   // Replaces the reply by an error of the replica, in a form that Redis clients understand.
   void refuse(const wire::Error& error);
+  // The request cannot run in this kind of session: it goes to the leader, or back to its node.
+  void pass_on();
   // redis.call. False if the script must stop.
   [[nodiscard]] bool run_in_script(const Call& script, const Command& command, Args args,
                                    ReplyWriter& reply);
@@ -101,9 +103,9 @@ class Executor {
   void roll_back();
   // -- strong keys --
   [[nodiscard]] replica::Replica::Keys keys() const;
+  [[nodiscard]] bool runs_try() const;
   void block_on_batch();
   [[nodiscard]] bool reserve_batch();
-  void pass_on();
   // -- EXEC --
   [[nodiscard]] Outcome run_queue(QueuedCommands commands, const ExecOptions& options,
                                   replica::Now now, ReplyWriter& reply);

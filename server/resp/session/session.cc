@@ -1,5 +1,6 @@
 #include "server/resp/session/session.h"
 
+#include "server/replica/strong/forwarder.h"
 #include "server/resp/session/dispatch.h"
 #include "server/resp/session/trim_buffer.h"
 #include "server/resp/strong/proxy.h"
@@ -14,6 +15,7 @@ constexpr std::uint64_t time_slice_us = 5'000;
 constexpr std::string_view unblocked_error = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
 void answer_unblocked(Call& call) { call.reply.error(unblocked_error); }
 void answer_timeout(Call& call) { call.reply.nil_array(); }
+void answer_no_leader(Call& call) { call.session.executor().refuse(replica::no_quorum_error()); }
 
 // Probably a browser, perhaps misused by a web page to send commands.
 bool is_http(Args args) { return is_word(args[0], "POST") || is_word(args[0], "HOST:"); }
@@ -168,7 +170,7 @@ void Session::retry_request() {
 
 void Session::suspend_request(Args args) {
   replies_.cancel();
-  if (has_hung_up_ && blocked_.is_open_ended()) {
+  if (has_hung_up_ && hang_up()) {
     close();
     schedule_flush();
   } else {
@@ -187,6 +189,8 @@ void Session::finish_request() {
   }
   effects_.write_audit(remote_);
   executor_.end_request();
+  forwarding_.end_request();
+  is_closing_ = is_closing_ || is_killed_;
   blocked_.end_request();
   request_.end(multi_.is_open(), proxy_ != nullptr);
   if (tracking) {
@@ -235,7 +239,9 @@ void Session::end_wait(Waiters::End how) {
   const auto args = blocked_.take_request();
   replies_.begin(server_.options().max_reply_bytes);
   executor_.run_handler(*server_.registry().find(args[0])->info, views(args),
-                        how == Waiters::End::timeout ? answer_timeout : answer_unblocked);
+                        how == Waiters::End::timeout ? answer_timeout
+                        : how == Waiters::End::error ? answer_unblocked
+                                                     : answer_no_leader);
   finish_request();
   resume_pipeline_later();
 }
@@ -263,8 +269,9 @@ void Session::schedule_flush() {
 }
 
 // A script writes all or nothing when it ends, so it can be stopped at any time.
-bool Session::runs_long_write() const {
-  return runs_long_command() && executor_.long_request()->command().info->has(flag::write);
+bool Session::has_unfinished_write() const {
+  return forwarding_.is_trying() ||
+         (runs_long_command() && executor_.long_request()->command().info->has(flag::write));
 }
 
 std::size_t Session::memory_bytes() const {
@@ -296,7 +303,15 @@ void Session::reset() {
 
 bool Session::hang_up() {
   has_hung_up_ = true;
-  return blocked_.is_open_ended();
+  return blocked_.is_open_ended() || forwarding_.hang_up();
+}
+
+void Session::kill() {
+  is_killed_ = true;
+  if (!forwarding_.is_trying() || hang_up()) {
+    close();
+    schedule_flush();  // the listener looks at sessions with pending output
+  }
 }
 
 void Session::close() {

@@ -97,8 +97,9 @@ class Session {
   void set_backpressure(bool is_on);
   [[nodiscard]] bool is_blocked() const { return blocked_.is_blocked(); }
   [[nodiscard]] bool runs_long_command() const { return executor_.long_request() != nullptr; }
-  // True if destroying the session now would keep only a part of a command's writes.
-  [[nodiscard]] bool runs_long_write() const;
+  // True if destroying the session now would keep only a part of a command's writes, or lose an
+  // element that the leader of strong keys has taken for it.
+  [[nodiscard]] bool has_unfinished_write() const;
   [[nodiscard]] std::size_t memory_bytes() const;
   void trim_buffers();
 
@@ -111,6 +112,7 @@ class Session {
   [[nodiscard]] bool are_replies_lost() const { return are_replies_lost_; }
   // No further request runs. The listener closes the connection after the last byte of output.
   void close();
+  void kill();         // the same, but after the reply to a try that is on its way
   void client_gone();  // also aborts a long command that only reads
   [[nodiscard]] bool closing() const { return is_closing_; }
   [[nodiscard]] ProtocolError protocol_error() const { return protocol_error_; }
@@ -158,6 +160,7 @@ class Session {
   Proxy* proxy_;
   bool is_flush_scheduled_ = false;
   bool has_hung_up_ = false;
+  bool is_killed_ = false;
   bool are_replies_lost_ = false;
   bool is_closing_ = false;
   ProtocolError protocol_error_ = ProtocolError::none;

@@ -19,6 +19,24 @@ void take_in_turn(Call& call, const Taking& taking, replica::Object& object, std
   }
 }
 
+// A client that begins to wait is offered its keys behind the clients before it.
+void try_or_wait(Call& call, const Taking& taking) {
+  Waiters& waiters = call.server.waiters();
+  std::vector<ObjectKey> keys;
+  if (const ObjectKey* const offered = waiters.offered()) {
+    replica::Object object = call.object(offered->key.view());
+    const auto elements = object.exists() && object.is(taking.type) ? object.size(taking.type) : 0;
+    if (!call.tx->error() && waiters.begin_try(call.session, static_cast<std::size_t>(elements))) {
+      return;
+    }
+  } else {
+    for (const std::string_view name : taking.keys) {
+      keys.push_back({call.db, name});
+    }
+  }
+  wait_for_keys(call, keys, taking.type, taking.timeout_ms);
+}
+
 }  // namespace
 
 std::optional<std::int64_t> timeout_ms(const Call& call, std::size_t argument) {
@@ -57,6 +75,10 @@ void wait_for_keys(Call& call, const std::vector<ObjectKey>& keys, ObjectType ty
 
 void take_or_wait(Call& call, const Taking& taking) {
   Waiters& waiters = call.server.waiters();
+  if (call.reads_copy) {
+    try_or_wait(call, taking);
+    return;
+  }
   const ObjectKey* const offered = waiters.offered();
   const bool tries_all = offered == nullptr || waiters.is_deferred(call.session);
   std::vector<ObjectKey> keys;

@@ -6,6 +6,8 @@
 
 #include "crdt/mutants.h"
 #include "server/replica/state_machine/blocked_keys.h"
+#include "server/replica/state_machine/strong_state.h"
+#include "server/replica/strong/forwarder.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -31,6 +33,11 @@ void Waiters::wait(Session& session, const std::vector<ObjectKey>& keys, ObjectT
   }
   waits_.emplace(ticket, Wait{&session, keys, type, deadline_us, std::move(streams),
                               backend_.now().monotonic_us});
+  // XREAD has just read the local copy, and needs no try.
+  if (session.forwarding().has_found_nothing() &&
+      (type != ObjectType::stream || waits_.at(ticket).streams.group)) {
+    wait_again(session);
+  }
 }
 
 void Waiters::leave(const Session& session) {
@@ -49,6 +56,9 @@ void Waiters::leave(const Session& session) {
     deferrals_.erase({wait.deferral->until_us, ticket});
     offer_again(wait);  // to the clients behind this one
     backend_.want_tick(0);
+  }
+  if (wait.has_tried && !mutant("try_keeps_element")) {
+    offer_keys_of(wait);
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
   for (const ObjectKey& name : wait.keys) {
@@ -157,8 +167,13 @@ bool Waiters::offer(const ObjectKey& name) {
 bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
   using enum BlockReason;
   std::set<std::string> dry_groups;
+  tries_.clear();
   for (auto next = next_in_line(name, type, 0); next; next = next_in_line(name, type, *next)) {
     const std::optional<std::string> group = waits_.at(*next).streams.group;
+    if (Session& session = *waits_.at(*next).session; session.forwarding().is_active()) {
+      tries_[group.value_or("")] += session.blocked().has_backpressure() ? 0 : 1;
+      continue;
+    }
     if (group && dry_groups.contains(*group)) {
       continue;
     }
@@ -170,6 +185,7 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
     }
     switch (reason) {
       case none:
+      case leader:
         break;
       case element:
         if (type != ObjectType::stream && !passes_over(*next, name)) {
@@ -180,9 +196,6 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
       case write_pause:
         hold_up(name);
         return false;
-      case batch:
-        hold_up(name);
-        return true;
       case key_lock:
         is_blocked_ = true;
         [[fallthrough]];
@@ -204,6 +217,15 @@ void Waiters::offer_again(const Wait& wait) {
   if (wait.deferral && !mutant("left_for_ever")) {
     ready_.insert(ready_.end(), wait.keys.begin(), wait.keys.end());
   }
+}
+
+void Waiters::offer_keys_of(const Wait& wait) {
+  for (const ObjectKey& key : wait.keys) {
+    if (ready_.empty() || ready_.back() != key) {
+      ready_.push_back(key);
+    }
+  }
+  backend_.wake_by(backend_.now().monotonic_us);
 }
 
 bool Waiters::passes_over(Ticket ticket, const ObjectKey& key) const {
@@ -237,11 +259,7 @@ void Waiters::serve() {
         break;
       }
     }
-    for (const auto& [ticket, how] : std::exchange(ended_, {})) {
-      if (const auto wait = waits_.find(ticket); wait != waits_.end()) {
-        wait->second.session->end_wait(how);
-      }
-    }
+    end_waits();
   }
   forget_idle(now_us);
   if (!deadlines_.empty()) {
@@ -252,7 +270,22 @@ void Waiters::serve() {
   }
 }
 
+void Waiters::end_waits() {
+  for (const auto& [ticket, how] : std::exchange(ended_, {})) {
+    const auto wait = waits_.find(ticket);
+    if (wait == waits_.end()) {
+      continue;
+    }
+    if (wait->second.session->forwarding().is_active() && !mutant("timeout_ends_try")) {
+      wait->second.end = wait->second.end.value_or(how);
+    } else {
+      wait->second.session->end_wait(how);
+    }
+  }
+}
+
 void Waiters::serve_all() {
+  end_strong_waits_without_leader();
   for (const ObjectKey& name : std::exchange(held_up_, {})) {
     if (const auto key = keys_.find(name); key != keys_.end()) {
       key->second.held_up = false;
@@ -262,6 +295,65 @@ void Waiters::serve_all() {
   is_blocked_ = false;
   serve();
   lock_wait_.set_blocked(backend_.replica().locks(), is_blocked_);
+}
+
+// ---------------------------------------------------------------- strong keys
+
+bool Waiters::is_strong(const ObjectKey& key) const {
+  const strong::Settings* const rules = backend_.replica().strong_state().rules();
+  return rules != nullptr && rules->rule_of(key) != nullptr;
+}
+
+bool Waiters::reads_copy(Session& session) const {
+  return offered_ != nullptr ? session.proxy() != nullptr || is_strong(*offered_)
+                             : session.forwarding().has_found_nothing();
+}
+
+bool Waiters::begin_try(Session& session, std::size_t clients) {
+  Wait& wait = waits_.at(tickets_.at(&session));
+  std::size_t& tries = tries_[wait.streams.group.value_or("")];
+  if (tries >= clients && (clients == 0 || !mutant("every_waiter_tries"))) {
+    return false;
+  }
+  ++tries;
+  if (session.proxy() != nullptr) {
+    hold_up(*offered_);  // it leaves the line, and its node may never send the call again
+  } else {
+    wait.has_tried = true;
+  }
+  session.executor().pass_on();
+  return true;
+}
+
+// An element may have come since the leader has looked.
+void Waiters::wait_again(const Session& session) {
+  const Ticket ticket = tickets_.at(&session);
+  const Wait& wait = waits_.at(ticket);
+  if (wait.end) {
+    ended_.emplace_back(ticket, *wait.end);
+    backend_.wake_by(backend_.now().monotonic_us);
+  } else if (!mutant("no_look_after_try")) {
+    offer_keys_of(wait);
+  }
+}
+
+// The local copy does not change then, although the majority may have elements.
+void Waiters::end_strong_waits_without_leader() {
+  replica::Replica& replica = backend_.replica();
+  if (waits_.empty() || replica.strong_state().rules() == nullptr) {
+    return;
+  }
+  const replica::Now now = backend_.now();
+  if (replica.forwarder().without_leader_us(now) < replica::strong_timeout_us ||
+      now.monotonic_us < next_leader_check_us_ || mutant("minority_waits_for_ever")) {
+    return;
+  }
+  next_leader_check_us_ = now.monotonic_us + replica::second_us;  // ordinary waits may be many
+  for (const auto& [ticket, wait] : waits_) {
+    if (std::ranges::any_of(wait.keys, [&](const ObjectKey& key) { return is_strong(key); })) {
+      ended_.emplace_back(ticket, End::no_leader);
+    }
+  }
 }
 
 // ---------------------------------------------------------------- turns of nodes

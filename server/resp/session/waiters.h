@@ -50,7 +50,8 @@ struct StreamWait {
 // nothing is left (as in Redis).
 //
 // Nodes that take from the same queue take turns (QueueTurn), so that two of them rarely take the
-// same element.
+// same element. For a strong key, the client instead keeps its place while the leader tries its
+// command (Forwarding). There is one try for each element in the local copy.
 // Runs on: main thread.
 class Waiters {
  public:
@@ -66,8 +67,8 @@ class Waiters {
   void leave(const Session& session);
   [[nodiscard]] bool hold(const Session& session) const { return tickets_.contains(&session); }
   [[nodiscard]] std::size_t size() const { return waits_.size(); }
-  enum class End : std::uint8_t { timeout, error };  // CLIENT UNBLOCK
-  // False if the session does not wait.
+  enum class End : std::uint8_t { timeout, error, no_leader };  // the first two: CLIENT UNBLOCK
+  // False if the session does not wait. A try that is on its way ends first.
   bool end(const Session& session, End how);
 
   // Offers elements that have come since the last call, and ends waits whose deadline has passed.
@@ -77,6 +78,15 @@ class Waiters {
   void serve_all();
   // The key that is being offered; null if the command runs for the first time.
   [[nodiscard]] const ObjectKey* offered() const { return offered_; }
+
+  // -- strong keys --
+  // True if the command of this session runs on the local copy of strong keys. It must not write.
+  [[nodiscard]] bool reads_copy(Session& session) const;
+  // The offered key has elements for so many clients. True if one is left for this client, whose
+  // command then ends without a reply, and goes to the leader.
+  [[nodiscard]] bool begin_try(Session& session, std::size_t clients);
+  // The try has found nothing.
+  void wait_again(const Session& session);
 
   // -- turns of nodes --
   // Returns the write of the first element; null if it is not known.
@@ -100,6 +110,8 @@ class Waiters {
     StreamWait streams;
     std::uint64_t since_us = 0;
     std::optional<Deferral> deferral{};
+    bool has_tried = false;
+    std::optional<End> end{};  // that came during a try
   };
   struct Key {
     std::map<ObjectType, std::set<Ticket>> waiting;
@@ -114,6 +126,10 @@ class Waiters {
   bool offer_to_line(const ObjectKey& key, ObjectType type);
   void hold_up(const ObjectKey& key);
   void offer_again(const Wait& wait);  // if it is deferred
+  void offer_keys_of(const Wait& wait);
+  void end_waits();
+  void end_strong_waits_without_leader();
+  [[nodiscard]] bool is_strong(const ObjectKey& key) const;
   // True if the client leaves this key to those behind it, because it waits for the turn of
   // another.
   [[nodiscard]] bool passes_over(Ticket ticket, const ObjectKey& key) const;
@@ -126,6 +142,7 @@ class Waiters {
   Backend& backend_;
   replica::LockWait lock_wait_;
   bool is_blocked_ = false;  // a lock has stopped an offer
+  std::uint64_t next_leader_check_us_ = 0;
   Ticket last_ = 0;
   std::map<Ticket, Wait> waits_;
   std::unordered_map<const Session*, Ticket> tickets_;
@@ -136,6 +153,7 @@ class Waiters {
   std::vector<ObjectKey> ready_;
   std::vector<ObjectKey> held_up_;  // ready keys with a client that could not be served
   const ObjectKey* offered_ = nullptr;
+  std::map<std::string, std::size_t> tries_;  // for the offered key, by QueueName::group
   // Keys without waiting clients, and since when.
   std::deque<std::pair<std::uint64_t, ObjectKey>> idle_;
 };

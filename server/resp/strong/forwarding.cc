@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -26,22 +27,34 @@ std::uint64_t forward_call(Session& session, strong::Call call, replica::Forward
   return backend.replica().forwarder().forward(std::move(call), std::move(done), backend.now());
 }
 
-void interrupt_at_leader(Session& session, strong::Interrupt how) {
-  strong::Call call;
-  call.body = how;
-  (void)forward_call(session, std::move(call), {});
-}
-
 // ---------------------------------------------------------------- requests
 
 struct Outgoing {
   void add(const CommandInfo& info, Args args) {
     request.commands.emplace_back(args.begin(), args.end());
     writes = writes || may_write(info) || info.group == Group::scripting;
+    has_scripts = has_scripts || runs_scripts(info);
   }
   strong::RedisRequest request;
   bool writes = false;
+  bool has_scripts = false;
 };
+
+// The place of the timeout among the arguments; 0 if the command does not block.
+std::size_t timeout_position(const CommandInfo& info, Args args) {
+  if (!info.has(flag::blocking)) {
+    return 0;
+  }
+  if (!info.name.starts_with("xread")) {
+    return info.name.ends_with("mpop") ? 1 : args.size() - 1;
+  }
+  std::size_t position = 0;
+  for (std::size_t i = 1; i + 1 < args.size() && !is_word(args[i], "STREAMS"); ++i) {
+    position = is_word(args[i], "BLOCK") ? i + 1 : position;
+    i += is_word(args[i], "GROUP") ? 2 : 0;
+  }
+  return position;
+}
 
 // True if the command needs nothing of this node: `dispatch` would pass it to the leader anyway.
 bool may_go_along(Session& session, const Command* command, Args args) {
@@ -89,7 +102,26 @@ void track_reads(Session& session, const strong::RedisRequest& request) {
   session.replies().hold_pushes(true);
 }
 
+// `keys` is as in strong::Answer.
+void track_script_reads(Session& session, std::span<const wire::Result> keys, std::uint64_t since) {
+  const auto remember = [&](replica::Transaction& transaction) {
+    for (; keys.size() >= 2; keys = keys.subspan(2)) {
+      const auto* const db = std::get_if<std::int64_t>(keys.data());
+      if (const auto* name = std::get_if<std::string>(&keys[1]); name != nullptr && db != nullptr) {
+        const ObjectKey key{static_cast<std::uint8_t>(*db), *name};
+        replica_of(session).tracked_keys().remember_since(since, key, session.id(),
+                                                          transaction.next_deadline(key));
+      }
+    }
+  };
+  (void)replica_of(session).run(remember, {.is_internal = true}, session.server().backend().now());
+}
+
 // ---------------------------------------------------------------- replies
+
+bool is_nil(std::string_view reply) {
+  return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
+}
 
 // Removes one reply with all its parts. Empty if there is none.
 std::string_view take_reply(std::string_view& replies) {
@@ -163,7 +195,9 @@ void finish_exec(Call& exec, std::string_view reply) {
 
 struct Forwarding::Exchange {
   std::optional<std::uint64_t> id;  // of the call, once it is sent
-  bool is_blocked = false;
+  bool is_try = false;
+  bool is_abandoned = false;
+  std::uint64_t tracked_since = 0;  // of TrackedKeys
   std::optional<replica::Forwarder::Result> result;
   std::size_t delivered = 0;  // replies
 };
@@ -180,14 +214,13 @@ bool Forwarding::advance(const Command& command, Args args) {
   if (!exchange_->id) {
     send(command, args);
   }
-  session_.block(exchange_->is_blocked ? BlockReason::leader_element : BlockReason::leader);
+  session_.block(BlockReason::leader);
   return true;
 }
 
 void Forwarding::send(const Command& command, Args args) {
   Server& server = session_.server();
   const CommandInfo& info = *command.info;
-  server.waiters().leave(session_);  // its key has become strong while it waited
   Outgoing out{{session_.auth().user()->name,
                 session_.db,
                 session_.protocol() == Protocol::resp3,
@@ -202,6 +235,11 @@ void Forwarding::send(const Command& command, Args args) {
     }
   } else {
     out.add(info, args);
+    if (const std::size_t timeout = timeout_position(info, args); timeout > 0) {
+      exchange_->is_try = true;
+      // A leader of version 0.3.0 knows no tries, and waits for this one millisecond.
+      out.request.commands.front()[timeout] = info.name.starts_with("xread") ? "1" : "0.001";
+    }
     if (command.on_data && !info.has(flag::blocking) && !out.request.is_watching &&
         !session_.tracking && session_.request().now_us() >= server.pause().until_us) {
       add_pipeline(session_, max_ahead_, out);
@@ -216,17 +254,15 @@ void Forwarding::send(const Command& command, Args args) {
     if (found == server.sessions().end() || !found->second->forwarding().is_active()) {
       return;
     }
-    Exchange& exchange = *found->second->forwarding().exchange_;
-    if (result && result->outcome == strong::Answer::Outcome::blocked) {
-      exchange.is_blocked = true;
-    } else {
-      exchange.result = std::move(result);
-    }
-    found->second->replies().hold_pushes(!exchange.is_blocked && found->second->tracking);
+    found->second->forwarding().exchange_->result = std::move(result);
     server.wake(id);
   };
   strong::Call call;
   call.may_write = out.writes;
+  call.options = {exchange_->is_try, out.has_scripts && ClientTracking::wants_reads(session_)};
+  if (call.options.tracks_reads) {
+    exchange_->tracked_since = replica_of(session_).tracked_keys().begin_remote_read();
+  }
   call.body = std::move(out.request);
   exchange_->id = forward_call(session_, std::move(call), done);
 }
@@ -236,18 +272,24 @@ bool Forwarding::deliver(const Command& command, Args args) {
   const CommandInfo& info = *command.info;
   session_.replies().hold_pushes(false);
   if (result && result->replies.empty()) {
-    exchange_.reset();
-    return false;
+    return end_try(/*has_run=*/false);
+  }
+  if (result && exchange_->is_try && is_nil(result->replies.front().bytes)) {
+    return end_try(/*has_run=*/true);
   }
   if (result) {
     const strong::RedisReply& reply = result->replies[exchange_->delivered++];
     record(session_, info, args, reply.took_us, [&](Call& call) {
       info.name == "exec" ? finish_exec(call, reply.bytes) : write_reply(call, reply.bytes);
     });
+    if (!result->results.empty() && session_.tracking) {
+      track_script_reads(session_, result->results, exchange_->tracked_since);
+    }
     if (info.name == "watch" && reply.bytes.starts_with('+')) {
       session_.multi().watch_at_leader({session_.db, args[1]});
     }
-  } else if (result.error().reason == wire::ErrorReason::outcome_unknown) {
+  } else if (result.error().reason == wire::ErrorReason::outcome_unknown ||
+             exchange_->is_abandoned) {
     // No error of Redis says "perhaps". Clients know what a lost connection means.
     exchange_.reset();
     session_.close();
@@ -264,28 +306,53 @@ bool Forwarding::deliver(const Command& command, Args args) {
   return true;
 }
 
+// The leader has found nothing, or has handed the request back. Returns as `advance`.
+bool Forwarding::end_try(bool has_run) {
+  exchange_.reset();
+  Waiters& waiters = session_.server().waiters();
+  has_found_nothing_ = has_run;
+  if (has_run && waiters.hold(session_)) {
+    waiters.wait_again(session_);
+    session_.block(BlockReason::element);
+    return true;
+  }
+  waiters.leave(session_);
+  return false;
+}
+
 void Forwarding::end_exchange() {
   constexpr std::size_t max_ahead = 1024;
   max_ahead_ = std::clamp(4 * exchange_->delivered, min_ahead, max_ahead);
   exchange_.reset();
 }
 
-bool Forwarding::interrupt(Waiters::End how) {
-  if (!exchange_ || !exchange_->is_blocked || exchange_->result) {
+bool Forwarding::is_trying() const { return exchange_ && exchange_->is_try; }
+
+// A client that closes only its sending side still gets an element that is there, as from Redis.
+bool Forwarding::hang_up() {
+  if (!is_trying() || exchange_->result) {
     return false;
   }
-  interrupt_at_leader(session_, how == Waiters::End::timeout ? strong::Interrupt::timeout
-                                                             : strong::Interrupt::error);
-  return true;
+  replica::Forwarder& forwarder = replica_of(session_).forwarder();
+  const bool has_waited = has_found_nothing_ || !forwarder.leader();
+  if (has_waited && forwarder.withdraw(*exchange_->id)) {
+    exchange_.reset();
+    return true;
+  }
+  forwarder.abandon(*exchange_->id);
+  exchange_->is_abandoned = true;
+  return false;
 }
 
 void Forwarding::close() {
   const bool is_pending = exchange_ && exchange_->id && !exchange_->result;
-  if (is_pending) {
+  if (is_pending && (!is_trying() || !replica_of(session_).forwarder().withdraw(*exchange_->id))) {
     replica_of(session_).forwarder().abandon(*exchange_->id);
   }
   if (std::exchange(has_watched_, false) || is_pending) {
-    interrupt_at_leader(session_, strong::Interrupt::disconnect);
+    strong::Call call;
+    call.body = strong::Interrupt::disconnect;
+    (void)forward_call(session_, std::move(call), {});
   }
   exchange_.reset();
 }

@@ -6,15 +6,20 @@
 #include <memory>
 
 #include "server/resp/protocol/arguments.h"
-#include "server/resp/session/waiters.h"
 #include "server/resp/table/registry.h"
 
 namespace starling::resp {
+
+class Session;
 
 // A request first runs here like any other. If it meets a strong key, that run is discarded, and
 // the client blocks until the leader has answered. Further strong commands of its pipeline go
 // along, and take their replies when their turn comes. Statistics, MONITOR and the slow log get
 // each command here.
+//
+// A blocking command goes to the leader as a try, which does not wait. If the try finds nothing,
+// the client waits in Waiters of this node, which asks for another try when the local copy of a key
+// has an element. So only a try that is on its way can take an element for a client that is gone.
 // Runs on: main thread.
 class Forwarding {
  public:
@@ -27,9 +32,14 @@ class Forwarding {
   // Sends, blocks or answers the current request. False if it has to run here after all.
   [[nodiscard]] bool advance(const Command& command, Args args);
 
-  // CLIENT UNBLOCK. False if the client does not wait for an element at the leader.
-  bool interrupt(Waiters::End how);
-  // Ends the client's waits and watches at the leader.
+  // True from the moment when the first try has found nothing until the end of the request.
+  [[nodiscard]] bool has_found_nothing() const { return has_found_nothing_; }
+  void end_request() { has_found_nothing_ = false; }
+  // True while the leader may take an element for the client.
+  [[nodiscard]] bool is_trying() const;
+  // The client sends no more. True if its try was cancelled. Otherwise that is not repeated.
+  [[nodiscard]] bool hang_up();
+  // Ends the client's watches at the leader.
   void close();
 
  private:
@@ -37,6 +47,7 @@ class Forwarding {
 
   void send(const Command& command, Args args);
   [[nodiscard]] bool deliver(const Command& command, Args args);
+  [[nodiscard]] bool end_try(bool has_run);
   void end_exchange();
 
   static constexpr std::size_t min_ahead = 16;
@@ -44,6 +55,7 @@ class Forwarding {
   std::unique_ptr<Exchange> exchange_;
   std::size_t max_ahead_ = min_ahead;  // follows the number that the leader has answered at once
   bool has_watched_ = false;
+  bool has_found_nothing_ = false;
 };
 
 }  // namespace starling::resp

@@ -63,7 +63,7 @@ void Proxies::run_calls() {
       if (!proxy) {
         proxy = std::make_unique<Proxy>(server_, client, replica.node_name(queued.node));
       }
-      proxy->run(queued.caller, std::get<strong::RedisRequest>(queued.call.body), end_us);
+      proxy->run(queued.caller, queued.call, end_us);
     } else {
       if (proxy) {
         proxy->unblock(*interrupt);

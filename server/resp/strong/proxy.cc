@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "crdt/internal_db.h"
+#include "server/resp/table/command_keys.h"
 
 namespace starling::resp {
 
@@ -42,10 +43,11 @@ bool Proxy::prepare(const strong::RedisRequest& request) {
   return true;
 }
 
-void Proxy::run(const replica::Caller& caller, const strong::RedisRequest& request,
-                std::uint64_t end_us) {
+void Proxy::run(const replica::Caller& caller, const strong::Call& call, std::uint64_t end_us) {
   constexpr std::size_t max_reply_bytes = 1u << 20;
+  const auto& request = std::get<strong::RedisRequest>(call.body);
   caller_ = caller;
+  options_ = call.options;
   reply_bytes_ = 0;
   is_handed_back_ = has_said_blocked_ = false;
   is_in_run_ = true;
@@ -69,6 +71,14 @@ void Proxy::run(const replica::Caller& caller, const strong::RedisRequest& reque
   }
 }
 
+void Proxy::note_reads(const Call& call) {
+  if (options_.tracks_reads && call.info.has(flag::readonly)) {
+    for (const std::size_t place : key_positions(call.info, call.args)) {
+      read_keys_.insert({call.db, call[place]});
+    }
+  }
+}
+
 void Proxy::request_ended() {
   constexpr std::size_t max_frame_bytes = 72u << 20;
   std::string reply = std::exchange(session_.output(), {});
@@ -79,7 +89,12 @@ void Proxy::request_ended() {
   if (!is_handed_back_) {
     reply_bytes_ += reply.size();
     answer_.replies.push_back({std::move(reply), std::exchange(took_us_, 0)});
+    for (const ObjectKey& key : read_keys_) {
+      answer_.results.emplace_back(std::int64_t{key.db});
+      answer_.results.emplace_back(std::string(key.key.view()));
+    }
   }
+  read_keys_.clear();
   if (!is_in_run_) {
     send_answer();
   }

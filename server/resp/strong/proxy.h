@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -14,6 +15,10 @@ namespace starling::resp {
 
 // Invariant: all replies of an answer come from one batch, and the answer is given while that batch
 // is open. So a call that has no answer yet has changed nothing.
+//
+// Only the client of a node of version 0.3.0 waits here for an element. Nothing is popped for it
+// then, because that node drops waiting clients at will. The call is handed back instead, and that
+// node sends it again and awaits the reply.
 // Runs on: main thread.
 class Proxy {
  public:
@@ -23,8 +28,7 @@ class Proxy {
 
   // -- for Proxies --
   // Runs the first command, and further ones until `end_us` unless one of them has to wait.
-  void run(const replica::Caller& caller, const strong::RedisRequest& request,
-           std::uint64_t end_us);
+  void run(const replica::Caller& caller, const strong::Call& call, std::uint64_t end_us);
   void unblock(strong::Interrupt how);
   // Answers the current call, if there is one. Destroy the proxy next.
   void cancel(strong::Answer::Outcome outcome);
@@ -35,7 +39,9 @@ class Proxy {
 
   // -- for its session --
   void note_duration(std::uint64_t took_us) { took_us_ = took_us; }
-  void hand_back() { is_handed_back_ = true; }  // the keys of the command are ordinary
+  void note_reads(const Call& call);            // of a command in a script
+  void hand_back() { is_handed_back_ = true; }  // the caller begins the command again
+  [[nodiscard]] bool runs_try() const { return options_.is_try; }
   void request_ended();
   void request_awaits_element();
 
@@ -46,7 +52,9 @@ class Proxy {
   Server& server_;
   Proxies::Client client_;
   std::optional<replica::Caller> caller_;
+  strong::CallOptions options_;
   strong::Answer answer_;
+  std::set<ObjectKey> read_keys_;
   std::size_t reply_bytes_ = 0;
   std::uint64_t took_us_ = 0;
   bool is_in_run_ = false;
