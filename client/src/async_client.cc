@@ -95,7 +95,7 @@ asio::awaitable<Result<std::int64_t>> AsyncClient::publish(std::string channel, 
 asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
     std::size_t replicas, std::chrono::milliseconds timeout) {
   return least_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
-                        waiting_call(*dispatcher_, timeout));
+                        replica_wait_call(*dispatcher_, timeout));
 }
 
 std::string AsyncClient::token() const { return dispatcher_->token(); }
@@ -103,6 +103,8 @@ std::string AsyncClient::token() const { return dispatcher_->token(); }
 Result<void> AsyncClient::join_token(std::string_view token) {
   return dispatcher_->join_token(token);
 }
+
+void AsyncClient::reset_session() { dispatcher_->reset_session(); }
 
 std::string AsyncClient::connected_to() const { return dispatcher_->connected_to(); }
 

@@ -54,7 +54,8 @@ Result<std::int64_t> Client::wait_for_replicas(std::size_t replicas,
   const Dispatcher& dispatcher = *thread_->dispatcher();
   std::int64_t least = std::numeric_limits<std::int64_t>::max();
   for (Command& wait : replica_waits(dispatcher, replicas, timeout)) {
-    auto count = call<FromRedis<std::int64_t>>(std::move(wait), waiting_call(dispatcher, timeout));
+    auto count =
+        call<FromRedis<std::int64_t>>(std::move(wait), replica_wait_call(dispatcher, timeout));
     if (!count) {
       return count;
     }
@@ -68,6 +69,8 @@ std::string Client::token() const { return thread_->dispatcher()->token(); }
 Result<void> Client::join_token(std::string_view token) {
   return thread_->dispatcher()->join_token(token);
 }
+
+void Client::reset_session() { thread_->dispatcher()->reset_session(); }
 
 std::string Client::connected_to() const { return thread_->dispatcher()->connected_to(); }
 

@@ -70,6 +70,7 @@ std::shared_ptr<Dispatcher> Dispatcher::start(const asio::any_io_executor& execu
                                               Options options) {
   std::shared_ptr<Dispatcher> self(
       new Dispatcher(executor, std::move(options), std::make_shared<ClientState>()));
+  (void)self->join_token(self->options_.token);  // `target_of` reports a corrupt one
   self->seed_ = self->make_target({}, self->options_);
   return self;
 }
@@ -86,7 +87,7 @@ Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options,
       strand_(asio::make_strand(executor)),
       tick_timer_(strand_),
       state_(std::move(state)),
-      has_valid_token_(join_token(options_.token).has_value()) {}
+      has_valid_token_(SessionTokens().join(options_.token)) {}
 
 // ---------------------------------------------------------------- any thread
 
@@ -96,6 +97,7 @@ Engine::Call Dispatcher::new_call(const CallOptions& options) const {
   call.deadline = call.submitted + bounded(options.deadline.value_or(options_.deadline));
   call.retry_until = call.submitted + options_.retry_for;
   call.retry_elsewhere = options.retry_elsewhere.value_or(options_.retry_elsewhere);
+  call.keeps_session = options.session.value_or(options_.session);
   return call;
 }
 
@@ -140,6 +142,11 @@ Result<void> Dispatcher::join_token(std::string_view bytes) {
     return std::unexpected(Error{ErrorCode::bad_request, "this is not a session token"});
   }
   return {};
+}
+
+void Dispatcher::reset_session() {
+  const std::lock_guard lock(state_->mutex);
+  state_->tokens.clear();
 }
 
 std::string Dispatcher::connected_to() const {
@@ -245,6 +252,7 @@ Dispatcher::TargetPtr Dispatcher::make_target(const shard::Claim& claim, Options
 // owner recognises an earlier attempt whose answer was lost.
 void Dispatcher::redirect(const TargetPtr& from, Call call, Error error) {
   if (std::exchange(call.home, std::nullopt)) {
+    call.keeps_session = true;
     call.handler = [handler = std::move(call.handler)](Result<Reply> result) mutable {
       if (!result) {
         result.error().maybe_applied = true;

@@ -32,6 +32,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view bytes);
+  void reset_session();
   [[nodiscard]] std::string connected_to() const;
   [[nodiscard]] ClientStatus status() const;
   [[nodiscard]] const Options& options() const { return options_; }

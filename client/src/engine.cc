@@ -163,6 +163,9 @@ void Engine::send(Call& call) {
     const std::lock_guard lock(client_.mutex);
     client_.tokens.attach(request, session_->shard);
   }
+  if (!call.keeps_session) {
+    request.token.clear();
+  }
   wire::ClientMessage message(std::move(request));
   output_ += wire::encode(message);
   request = std::get<wire::Request>(std::move(message));
@@ -210,18 +213,24 @@ void Engine::flush() {
       });
 }
 
+// A token is joined only if the caller learns something from its answer. The token of a refusal may
+// come from the other side of a partition, and no node would cover the joined one.
 void Engine::note_token(const wire::Response& response, const Call* call) {
-  // A node that waits for its claim names no shard yet, and other shards never cover its vector.
-  const auto* error =
-      response.results.empty() ? nullptr : std::get_if<wire::Error>(&response.results.front());
-  const bool may_lack_claim =
-      (error != nullptr && error->reason == wire::ErrorReason::no_slots) ||
-      (call != nullptr && call->request.commands.front().code == wire::CommandCode::shard_routes);
+  const auto shows_data = [&](const wire::Result& result) {
+    const auto* error = std::get_if<wire::Error>(&result);
+    if (error == nullptr) {
+      return call->request.commands.front().code != wire::CommandCode::shard_routes;
+    }
+    // After `moved`, the new owner must have an earlier attempt of the write to recognise it.
+    return error->reason == wire::ErrorReason::moved
+               ? call->home.has_value()
+               : response.repeated || (error->reason != wire::ErrorReason::foreign_token &&
+                                       is_of_commands(from_wire(*error).code));
+  };
+  const bool is_used = call != nullptr && std::ranges::all_of(response.results, shows_data);
   const std::lock_guard lock(client_.mutex);
   client_.peer_name = node_name_;
-  if (response.shard != 0 || !may_lack_claim) {
-    client_.tokens.join(response.shard, response.token);
-  }
+  client_.tokens.join(response.shard, is_used ? response.token : VersionVector());
   if (response.shard != session_->shard &&
       !client_.tokens.descends(session_->shard, response.shard)) {
     session_->shard = response.shard;

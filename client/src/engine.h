@@ -77,6 +77,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::size_t bytes = 0;
     bool writes = false;
     bool retry_elsewhere = false;
+    bool keeps_session = true;          // it carries the token
     bool sent = false;                  // on the current connection
     bool delayed = false;               // the call is sent again when its alarm fires
     bool was_sent = false;              // to any node

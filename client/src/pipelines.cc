@@ -52,6 +52,12 @@ CallOptions waiting_call(const Dispatcher& dispatcher, std::chrono::milliseconds
           .retry_elsewhere = true};
 }
 
+CallOptions replica_wait_call(const Dispatcher& dispatcher, std::chrono::milliseconds timeout) {
+  CallOptions options = waiting_call(dispatcher, timeout);
+  options.session = true;  // the token names the writes
+  return options;
+}
+
 Pipelines::Clock::time_point Pipelines::after(std::chrono::milliseconds timeout) {
   return Clock::now() + bounded_wait(timeout);
 }

@@ -24,6 +24,8 @@ namespace starling {
                                                  std::chrono::milliseconds timeout);
 [[nodiscard]] CallOptions waiting_call(const Dispatcher& dispatcher,
                                        std::chrono::milliseconds timeout);
+[[nodiscard]] CallOptions replica_wait_call(const Dispatcher& dispatcher,
+                                            std::chrono::milliseconds timeout);
 [[nodiscard]] Result<RedisReplies> parse_redis_replies(const Value& value);
 
 // Sends pipelines, and lets one coroutine wait for any of their answers.

@@ -180,7 +180,7 @@ std::shared_ptr<Router::Probe> Router::probe(std::size_t endpoint) {
   probe->endpoint = endpoint;
   probe->began = Clock::now();
   const auto state = std::make_shared<ClientState>();
-  {
+  if (options_.session) {
     // A node that lacks writes of this session is of no use to it.
     const std::lock_guard lock(session_->client->mutex);
     state->tokens = session_->client->tokens;

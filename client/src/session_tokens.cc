@@ -44,6 +44,13 @@ std::string SessionTokens::encode() const {
   return bytes;
 }
 
+void SessionTokens::clear() {
+  unsharded_.clear();
+  for (auto& [shard, seen] : seen_) {
+    seen.clear();
+  }
+}
+
 void SessionTokens::attach(wire::Request& request, shard::ShardId shard) const {
   request.token = unsharded_;
   request.shard = 0;

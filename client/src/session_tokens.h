@@ -18,6 +18,7 @@ class SessionTokens {
   // Joins the result of `encode`. False for other bytes, which change nothing.
   [[nodiscard]] bool join(std::string_view bytes);
   [[nodiscard]] std::string encode() const;
+  void clear();
 
   // Sets the token of a request to this shard, with the vectors of the shards that it comes from.
   void attach(wire::Request& request, shard::ShardId shard) const;

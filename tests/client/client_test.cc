@@ -419,6 +419,54 @@ TEST_CASE("a listener that is silent or speaks something else is named") {
   CHECK(client.string("k").get().error().message.find("version 77") != std::string::npos);
 }
 
+TEST_CASE("the token of a refusal is joined only if the refusal depends on the data") {
+  using enum wire::ErrorCode;
+  const Origin origin{.node = 1, .epoch = 1, .nonce = 1};
+  for (const auto code : {behind, not_ready, busy, refused, no_space, storage, wrong_type}) {
+    CAPTURE(static_cast<int>(code));
+    FakeServer server;
+    server.behave([&](const wire::Request& request) {
+      auto response = FakeServer::error(request, code);
+      response.token.advance({origin, 5});
+      return response;
+    });
+    Client client({.endpoints = {server.address()}, .retry_for = 0ms});
+    CHECK_FALSE(client.string("k").get().has_value());
+    server.behave(FakeServer::plain);
+    CHECK(client.string("k").get().has_value());
+    CHECK(server.requests().back().token.at(origin) == (code == wrong_type ? 5 : 0));
+  }
+}
+
+TEST_CASE("a session can be reset, and switched off for a client or for a call") {
+  FakeServer server;
+  server.behave([&](const wire::Request& request) {
+    auto response = FakeServer::plain(request);
+    response.token.advance({{.node = 1, .epoch = 1, .nonce = 1}, 5});
+    return response;
+  });
+  const auto sends_token = [&](Client& client, const CallOptions& options = {}) {
+    CHECK(client.string("k").with(options).get().has_value());
+    return !server.requests().back().token.empty();
+  };
+  Client client(options_for({server.address()}));
+  CHECK_FALSE(sends_token(client));
+  CHECK_FALSE(sends_token(client, {.session = false}));
+  CHECK(sends_token(client));
+
+  Client continued({.endpoints = {server.address()}, .token = client.token()});
+  continued.reset_session();
+  const Watch watch =
+      continued.watch({});  // shares the session, and must not revive Options::token
+  CHECK(continued.token() == Client(options_for({server.address()})).token());
+
+  Client without({.endpoints = {server.address()}, .token = client.token(), .session = false});
+  CHECK_FALSE(sends_token(without));
+  CHECK(sends_token(without, {.session = true}));
+  (void)without.wait_for_replicas(1, 10ms);
+  CHECK_FALSE(server.requests().back().token.empty());
+}
+
 TEST_CASE("the session token is joined from every answer and sent with every request") {
   FakeServer first(1);
   FakeServer second(2);

@@ -97,6 +97,7 @@ class AsyncClient : public Verbs<AsyncClient> {
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view token);
+  void reset_session();
   [[nodiscard]] std::string connected_to() const;
 
   // The endpoints with their circuit breakers, and the number of retries.

@@ -23,7 +23,7 @@ namespace starling {
 // pipelines the calls of all threads, and the calls of start(), on one connection. With shards,
 // this holds for each shard. Guarantees:
 //   - A call sees all earlier writes and reads of this client, on every node. Each request carries
-//     a session token for that.
+//     a session token for that, unless Options::session is false.
 //   - A node applies a write once, even if the client sends it again.
 // The client connects at the first call. Every function may be called from any thread.
 class Client : public Verbs<Client> {
@@ -65,6 +65,8 @@ class Client : public Verbs<Client> {
   // gets the token (by Options::token or join_token) sees at least the same writes.
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view token);
+  // Begins a new session, which any node can serve. It may miss what the old one has seen.
+  void reset_session();
 
   // The node that sent the latest answer. Empty before the first answer.
   [[nodiscard]] std::string connected_to() const;

@@ -79,6 +79,10 @@ struct Options {
   // With false all calls go to `endpoints`: a batch may have any keys of their shard, a scan covers
   // only that shard, and other keys fail with ErrorReason::moved.
   bool route_to_shards = true;
+
+  // With false, calls carry no session token. Any node serves them, also across a partition, but
+  // after a failover a call may miss earlier writes and reads of this client.
+  bool session = true;
 };
 
 // Options of a single call. An empty field takes its value from Options.
@@ -87,6 +91,7 @@ struct CallOptions {
   std::optional<OperationId> operation{};
   std::optional<bool> retry_elsewhere{};
   std::optional<Trace> trace{};
+  std::optional<bool> session{};
 };
 
 }  // namespace starling
