@@ -122,6 +122,7 @@ starling_library(starling_replica
     replica/replication/channels.cc
     replica/replication/members.cc
     replica/replication/replicator.cc
+    replica/replication/replicator_admission.cc
     replica/replication/replicator_hello.cc
     replica/replication/replicator_links.cc
     replica/replication/replicator_members.cc

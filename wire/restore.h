@@ -13,6 +13,8 @@ namespace starling::wire {
 // Bits of Command::number.
 inline constexpr std::int64_t restore_dry_run = 1;
 inline constexpr std::int64_t restore_compares = 2;  // only for nodes that know `begin_restore`
+// For `begin_restore`, after a node has refused it because a member is away.
+inline constexpr std::int64_t restore_forced = 4;
 
 // The result is the number of elements that come back, or one of these.
 inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed

@@ -108,6 +108,7 @@ starling_library(starling_cli
     commands/profile_command.cc
     commands/profiles.cc
     commands/redis_command.cc
+    commands/repair.cc
     commands/requests.cc
     commands/run_command.cc
     commands/salvage_command.cc

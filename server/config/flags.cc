@@ -28,7 +28,7 @@ constexpr std::array table{
         "Address announced to Redis clients; default: the host of --advertise, the port of --resp"},
     Flag{"--redis-cluster", "",
          "Answer Redis clients as a Redis Cluster of one shard, for clients that need one"},
-    Flag{"--join", "ADDR[,ADDR]", "Peer addresses of existing members"},
+    Flag{"--join", "ADDR[,ADDR]", "Peer addresses of the members; the same list for every node"},
     Flag{"--shard", "NAME",
          "A new directory belongs to a shard; without --join it founds this one"},
     Flag{"--slots", "RANGES", "The hash slots of a shard that this node founds, such as 0-8191"},

@@ -54,6 +54,10 @@ std::expected<bool, FeedRefusal> read_feed_run(const Run& run, VersionVector& po
           seal != nullptr && !pass_seal(*seal, position)) {
         return std::unexpected(feed_gap());
       }
+      if (announces_repair(op)) {
+        return std::unexpected(
+            feed_expired("a member was repaired, and may have delivered wrong values before"));
+      }
       if (scope.has(op) && !visit(op)) {
         return false;
       }

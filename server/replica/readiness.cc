@@ -3,30 +3,11 @@
 #include <string>
 #include <utility>
 
-#include "crdt/varint.h"
-#include "server/replica/base/facts.h"
-
 namespace starling::replica {
-
-// A new node is ready once V covers the join goal. The goal is then stored as a fact. A later start
-// serves at once only if V still covers it, because a power cut may have removed entries that were
-// not synced (R5.7, scenario joiner_loses_power).
-void Readiness::update(Effects& effects, Now now) {
-  report_refusals(now);
-  const auto& goal = replicator_.join_goal();
-  if (joined_ || !goal || !goal->leq(group_.applied())) {
-    return;
-  }
-  joined_ = true;
-  std::string bytes;
-  put_version_vector(bytes, *goal);
-  effects.facts.push_back({std::string(fact_joined), std::move(bytes)});
-  pending_.report(Severity::info, "caught up with the member it joined: ready");
-}
 
 // A disk that is nearly full may have room for a moment after each checkpoint. So the log gets one
 // line when the refusals begin, and one when they have been over for a while.
-void Readiness::report_refusals(Now now) {
+void Readiness::update(Now now) {
   constexpr std::uint64_t calm_us = 10'000'000;
   if (std::exchange(has_refused_write_, false) || !group_.has_room_to_grow(0)) {
     if (!full_until_us_) {
@@ -44,7 +25,7 @@ std::optional<wire::Error> Readiness::cannot_serve() const {
   if (stopping_) {
     return wire::Error{wire::ErrorCode::not_ready, "this node is shutting down"};
   }
-  if (!joined_) {
+  if (!joined()) {
     return wire::Error{wire::ErrorCode::not_ready,
                        "this node is new and still catching up with the member it joined"};
   }

@@ -6,7 +6,6 @@
 #include <optional>
 
 #include "server/replica/base/clock.h"
-#include "server/replica/effects.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/state_machine/group.h"
@@ -19,14 +18,14 @@ namespace starling::replica {
 // Runs on: main thread.
 class Readiness {
  public:
-  Readiness(const Group& group, const Replicator& replicator, PendingEffects& pending, bool joined)
-      : group_(group), replicator_(replicator), pending_(pending), joined_(joined) {}
+  Readiness(const Group& group, const Replicator& replicator, PendingEffects& pending)
+      : group_(group), replicator_(replicator), pending_(pending) {}
 
-  [[nodiscard]] bool joined() const { return joined_; }
+  [[nodiscard]] bool joined() const { return replicator_.has_joined(); }
   [[nodiscard]] bool stopping() const { return stopping_; }
   void stop() { stopping_ = true; }
   // Call this in each tick.
-  void update(Effects& effects, Now now);
+  void update(Now now);
 
   // The reason why clients are refused now; nullopt if they are served.
   [[nodiscard]] std::optional<wire::Error> cannot_serve() const;
@@ -37,12 +36,9 @@ class Readiness {
                                                         bool frees = false) const;
 
  private:
-  void report_refusals(Now now);
-
   const Group& group_;
   const Replicator& replicator_;
   PendingEffects& pending_;
-  bool joined_;
   bool stopping_ = false;
   mutable bool has_refused_write_ = false;      // in this tick
   std::optional<std::uint64_t> full_until_us_;  // set while the log says that writes are refused

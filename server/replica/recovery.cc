@@ -150,7 +150,7 @@ StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFac
                              const VersionVector& applied) {
   if (facts.joined) {
     ByteReader in(*facts.joined);
-    return read_version_vector(in).leq(applied) || mutant("joined_volatile");
+    return (read_version_vector(in).leq(applied) && in.ok()) || mutant("joined_volatile");
   }
   if (facts.cluster || !config.join.empty()) {
     return false;
@@ -161,6 +161,13 @@ StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFac
     return std::unexpected(put.error());
   }
   return true;
+}
+
+// The fact of a node before 0.4.0 has no hash.
+bool has_used_join(const StoredFacts& facts, const Config& config) {
+  ByteReader in(facts.joined ? std::string_view(*facts.joined) : std::string_view());
+  (void)read_version_vector(in);
+  return in.be<std::uint64_t>() == hash_of_join(config) && in.ok();
 }
 
 Replicator::Known known_in(const StoredFacts& facts) {
@@ -232,7 +239,8 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   if (!joined) {
     return std::unexpected(joined.error());
   }
-  found.joined = *joined || mutant("join_unready");
+  found.known.joined = *joined || mutant("join_unready");
+  found.known.join_is_used = has_used_join(*facts, config);
   // The name of the cluster comes last: a start that ends before it counts as the first one again.
   if (!facts->cluster) {
     if (auto put = store.put_fact(fact_cluster, config.cluster); !put) {

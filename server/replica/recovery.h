@@ -18,7 +18,6 @@ struct RecoveredNode {
   std::unique_ptr<Group> group;  // already has its new origin
   Replicator::Known known;
   SealedOrigins ends;
-  bool joined = false;   // as in Readiness
   bool damaged = false;  // an earlier process has found damage in the state
 };
 

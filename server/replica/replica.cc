@@ -24,7 +24,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       traced_writes_(*group_, replicator_),
       ends_(std::move(recovered.ends)),
       pending_(*group_),
-      readiness_(*group_, replicator_, pending_, recovered.joined),
+      readiness_(*group_, replicator_, pending_),
       checkpoints_(store_, *group_, replicator_, config_, pending_),
       truncation_(store_, *group_, replicator_, config_, checkpoints_, now),
       snapshot_queue_(*group_, checkpoints_),
@@ -73,6 +73,7 @@ Effects Replica::Impl::end_tick(Now now) {
   if (group_->has_more_to_admit()) {
     pending_.want_tick();
   }
+  transfer_.announce_repair(now);
   retry_waiting(now);
   checkpoints_.note_memory();
   replicator_.follow_members(transfer_.is_under_way(), now);
@@ -120,7 +121,10 @@ Effects Replica::Impl::end_tick(Now now) {
                               snapshot_sender_.needed_position(truncation_.most_bytes())}),
                     effects, now);
   }
-  readiness_.update(effects, now);
+  if (auto fact = replicator_.update_join(now)) {
+    effects.facts.push_back({std::string(fact_joined), std::move(*fact)});
+  }
+  readiness_.update(now);
   if (readiness_.joined()) {
     group_->disk_format().note_joined();
   }

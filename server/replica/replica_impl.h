@@ -165,7 +165,7 @@ class Replica::Impl {
   void retry_waiting(Now now);
   bool serve_special(const ClientRequest& request, Now now);
   [[nodiscard]] wire::Result answer_at_once(const wire::Command& command, Now now);
-  [[nodiscard]] wire::Result repair();
+  [[nodiscard]] wire::Result repair(const wire::Command& command);
   [[nodiscard]] wire::Result cut_or_heal(const wire::Command& command);
 
   // -- the end of a tick --

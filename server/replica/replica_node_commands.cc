@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/replica_impl.h"
 #include "wire/restore.h"
@@ -74,8 +75,19 @@ bool awaits_part_of(const VersionVector& cut, const VersionVector& applied,
   });
 }
 
+// The name of a member that is away, if this node lacks writes of the backup; otherwise empty. That
+// member may have them, whoever has written them.
+std::string absent_holder(const VersionVector& cut, const VersionVector& applied,
+                          const Replicator& replicator, Now now) {
+  const std::vector<PeerView> peers = replicator.views(now);
+  const auto absent = std::ranges::find(peers, false, &PeerView::connected);
+  return cut.leq(applied) || absent == peers.end() || mutant("restore_precedes_originals")
+             ? ""
+             : absent->name;
+}
+
 wire::Result prepare_restore(Replicator& replicator, const VersionVector& applied,
-                             const wire::Command& command) {
+                             const wire::Command& command, Now now) {
   ByteReader in(command.args.size() == 2 ? std::string_view(command.args[0]) : std::string_view());
   const VersionVector cut = read_version_vector(in);
   if (command.args.size() != 2 || !in.complete()) {
@@ -88,7 +100,16 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
                        "wait converged --all` first"};
   }
   const NodeIds nodes = replicator.predecessors_of(cut, decode_node_ids(command.args[1]));
-  if (command.number != wire::restore_dry_run && !replicator.add_predecessors(nodes)) {
+  if (const std::string name = absent_holder(cut, applied, replicator, now);
+      !name.empty() && replicator.predecessors_of(cut, {}).empty() &&
+      (command.number & wire::restore_forced) == 0) {
+    return wire::Error{wire::ErrorCode::refused,
+                       "the backup has writes that this node lacks, and " + name +
+                           " is unreachable and may have them. When it returns, restored counters "
+                           "and lists would be doubled. Start it, or run `kvctl forget " +
+                           name + "` if it is gone for good; --force restores anyway"};
+  }
+  if ((command.number & wire::restore_dry_run) == 0 && !replicator.add_predecessors(nodes)) {
     return wire::Error{
         wire::ErrorCode::too_large,
         "this cluster has restored backups of too many other nodes; restore into a new cluster, "
@@ -169,13 +190,13 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
     case CommandCode::conflicts:
       return journal_json(group_->conflicts(), conflict_query(command), explainer().names());
     case CommandCode::repair:
-      return repair();
+      return repair(command);
     case CommandCode::raise_format:
       return upgrade_disk_format(*group_, replicator_);
     case CommandCode::forget:
       return forget_members(replicator_, command);
     case CommandCode::begin_restore:
-      return prepare_restore(replicator_, group_->applied(), command);
+      return prepare_restore(replicator_, group_->applied(), command, now);
     case CommandCode::salvage:
       return salvage_page(salvage_, command);
     case CommandCode::taken:
@@ -195,14 +216,18 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
   }
 }
 
-wire::Result Replica::Impl::repair() {
-  if (!transfer_.has_replacement()) {
+wire::Result Replica::Impl::repair(const wire::Command& command) {
+  const auto source = command.args.empty() ? 0 : replicator_.ready_member_named(command.args[0]);
+  if (!source || *source == node_) {
+    return wire::Error{wire::ErrorCode::bad_request,
+                       source ? "a node cannot be repaired from itself" : source.error()};
+  }
+  if (!transfer_.repair(*source)) {
     return wire::Error{wire::ErrorCode::refused,
                        "no other member is connected and ready, whose state could take the "
                        "place of that of this node",
                        wire::ErrorReason::no_repair_source};
   }
-  store_.known_damage().note({}, "`kvctl repair` was asked for");
   return wire::Ok{};
 }
 

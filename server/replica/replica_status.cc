@@ -352,7 +352,7 @@ void Replica::Impl::note_membership(View& view) const {
   if (!readiness_.joined()) {
     view.not_ready.push_back(
         {Problem::Code::joining,
-         replicator_.join_goal() ? "catching up with the member it joined"
+         replicator_.join_goal() || !view.peers.empty() ? "catching up with the member it joined"
          : config_.join.empty() ? "its first start had --join, and it has not joined yet: start it "
                                   "with --join, or empty the directory to begin a new cluster"
                                 : not_joined(replicator_)});
@@ -486,6 +486,8 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("client").value(config_.client_address);
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);
+  json.key("has_join")
+      .value(std::ranges::count(config_.join, config_.peer_address) < std::ssize(config_.join));
   write_readiness(json, view, round);
   json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));

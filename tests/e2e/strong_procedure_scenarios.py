@@ -130,7 +130,7 @@ def scenario_join_repair_and_replace(lab):
     e = lab.node("e")
     ask(e, "SET lock:id 0")
     join(e, b)
-    eventually(lambda: "without knowing its rule" in b.ok("status", "--no-digest"), "b refuses the write of a node that joins with data")
+    eventually(lambda: "has voters of strong keys" in b.ok("status", "--no-digest"), "b refuses a node that joins with data")
     check_equal(ask(b, "INCR lock:id"), last + 2, "the next ID after that")
 
 

@@ -42,6 +42,7 @@ starling_library(starling_simulator
     oracle/reference_state.cc
     oracle/remove_wins.cc
     scenarios/scenarios.cc
+    scenarios/admission.cc
     scenarios/keys.cc
     scenarios/conflicts.cc
     scenarios/copies.cc

@@ -1,8 +1,8 @@
 // kvctl restore
 #include <algorithm>
-#include <deque>
 #include <filesystem>
 #include <functional>
+#include <list>
 #include <optional>
 #include <ranges>
 #include <set>
@@ -48,12 +48,28 @@ class RestoreRun {
         wants_default_user_(call.has("--default-user")),
         replaces_(call.has("--replace")),
         ignores_ttl_(call.has("--ignore-ttl")),
+        is_forced_(call.has("--force")),
         flags_(only_counts_ ? wire::restore_dry_run : 0),
         report_(report),
         concurrent_(session),
         loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {}
 
   NodeQueries& node() { return loader_.node(); }
+
+  // True if the shard has none of the nodes that wrote one of its backups.
+  bool is_rebuilt() {
+    return std::ranges::any_of(sources_, [&](const RestoreSource* source) {
+      return ask_to_begin(source->index(), wire::restore_dry_run) == 1;
+    });
+  }
+
+  void note_left_out() const {
+    const std::string& name = session_.globals().shard->name;
+    note(fmt::format(
+        "shard {} was not lost, and is left out: deleted keys would come back. --shard {} "
+        "restores into it",
+        name, name));
+  }
 
   std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys) {
     const auto facts = ask_facts(loader_.node());
@@ -114,11 +130,22 @@ class RestoreRun {
     return failure;
   }
 
+  // The result is 1 if the backup is of another cluster. Older nodes misread the flag for --force,
+  // but never ask for it.
+  Result<std::int64_t> ask_to_begin(const Index& index, std::int64_t flags) {
+    Command command{.code = CommandCode::begin_restore,
+                    .args = {index.cut, index.predecessors},
+                    .number = flags & wire::restore_dry_run};
+    auto answer = loader_.node().ask_for<std::int64_t>(command);
+    if (!answer && answer.error().code == ErrorCode::refused && is_forced_) {
+      command.number |= wire::restore_forced;
+      answer = loader_.node().ask_for<std::int64_t>(command);
+    }
+    return answer;
+  }
+
   std::optional<cli::Failure> announce(const Index& index) {
-    const auto is_foreign =
-        loader_.node().ask_for<std::int64_t>({.code = CommandCode::begin_restore,
-                                              .args = {index.cut, index.predecessors},
-                                              .number = flags_});
+    const auto is_foreign = ask_to_begin(index, flags_);
     if (!is_foreign && (is_foreign.error().code != ErrorCode::unsupported || replaces_)) {
       return failure_of(is_foreign.error(), "restore", session_, loader_.node().is_greeted());
     }
@@ -214,6 +241,7 @@ class RestoreRun {
   bool wants_default_user_;
   bool replaces_;
   bool ignores_ttl_;
+  bool is_forced_;
   std::int64_t flags_;  // of the command `restore`
   ClusterChanges changes_;
   bool is_planning_ = false;
@@ -304,11 +332,24 @@ std::optional<cli::Failure> no_key_chosen(const cli::Invocation& call, std::uint
       .advice = has_pattern ? "`*` matches any text: 'user:*'" : ""};
 }
 
+// The backup of a lost shard may be older than a split, and so have keys of healthy shards.
+void keep_rebuilt(std::list<RestoreRun>& runs) {
+  if (runs.size() > 1 && std::ranges::any_of(runs, &RestoreRun::is_rebuilt)) {
+    runs.remove_if([](RestoreRun& run) {
+      const bool is_healthy = !run.is_rebuilt();
+      if (is_healthy) {
+        run.note_left_out();
+      }
+      return is_healthy;
+    });
+  }
+}
+
 // The users of the first shard come back only when all shards have their keys, so a run that has
 // failed can be repeated with the same login.
 std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invocation& call,
                                            const RestoreSources& sources, RestoreReport& report) {
-  std::deque<RestoreRun> runs;
+  std::list<RestoreRun> runs;
   for (cli::Shard& shard : shards) {
     std::vector<const RestoreSource*> overlapping;
     for (const RestoreSource& source : sources.backups) {
@@ -316,10 +357,18 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
         overlapping.push_back(&source);
       }
     }
-    if (!overlapping.empty()) {
+    if (!overlapping.empty() &&
+        (!call.has("--shard") || call.option("--shard") == shard.route.claim.name)) {
       runs.emplace_back(shard.session, call, std::move(overlapping), report);
     }
   }
+  if (runs.empty() && call.has("--shard")) {
+    return cli::usage_failure(
+        fmt::format("restore: no shard called \"{}\" has slots of this backup",
+                    call.option("--shard")),
+        "kvctl shard status");
+  }
+  keep_rebuilt(runs);
   const auto any_has_keys = [&] {
     Result<bool> found = false;
     for (auto run = runs.begin(); run != runs.end() && found == false; ++run) {

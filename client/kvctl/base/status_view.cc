@@ -126,6 +126,18 @@ std::string ShardView::text() const {
                      split ? "; " + split->text() : "");
 }
 
+std::optional<std::string> StatusView::majority_digest() const {
+  for (const MemberView& one : members) {
+    const auto equal = std::ranges::count_if(members, [&](const MemberView& other) {
+      return other.reachable() && other.version_equal && other.digest == one.digest;
+    });
+    if (!one.digest.empty() && 2 * equal > std::ranges::count_if(members, &MemberView::reachable)) {
+      return one.digest;
+    }
+  }
+  return std::nullopt;
+}
+
 std::string leader_line(const StrongView& strong) {
   return strong.leader.empty()
              ? styled(Style::bad, "none, so strong keys are unavailable at this node")
@@ -161,6 +173,10 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   }
   if (const auto shard = document.find("shard"); shard != document.end()) {
     view.shard = parse_shard(*shard);
+    const StrongView strong = view.strong.value_or(StrongView());
+    for (const StrongRule& rule : strong.rules) {
+      view.shard->rules.insert(rule.options());
+    }
   }
   bool equal = true;
   if (const auto members = document.find("members");
@@ -211,6 +227,9 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
     view.members.insert(view.members.begin(), std::move(self));
   }
   view.converged = document.contains("converged") ? truth(document, "converged") : equal;
+  if (document.contains("has_join")) {
+    view.has_join = truth(document, "has_join");
+  }
   view.disk_full = truth(document, "disk_full");
   view.expelled = text(document, "expelled");
   if (!document.contains("disk_full")) {

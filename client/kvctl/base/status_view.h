@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <expected>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -68,6 +69,7 @@ struct ShardView {
   shard::Slots slots;  // that the node serves
   std::vector<std::string> problems;
   std::optional<SplitView> split;
+  std::set<std::string> rules{};  // of strong keys, as StrongRule::options
 
   [[nodiscard]] std::string text() const;  // "shard s1, slots 0-8191"
 };
@@ -93,6 +95,10 @@ struct StatusView {
   std::vector<std::string> predecessors;  // node ids
   std::optional<StrongView> strong;       // empty if the cluster has no voters
   std::optional<ShardView> shard;
+  std::optional<bool> has_join;  // --join names another node; a node before 0.4.0 does not tell
+
+  // The digest that more than half of the reachable members have, at the version of the asked node.
+  [[nodiscard]] std::optional<std::string> majority_digest() const;
 };
 
 [[nodiscard]] std::expected<StatusView, std::string> parse_status(std::string_view json);

@@ -47,6 +47,10 @@ std::vector<CommandSpec> backup_commands() {
                     "restore keys and fields without TTLs, also those that have expired since"},
                    {"--default-user", "",
                     "restore the default user and its password even if the cluster has keys"},
+                   {"--force", "",
+                    "also restore writes that an unreachable member may still have; they are "
+                    "doubled if it returns"},
+                   {"--shard", "NAME", "only the keys that this shard owns now"},
                    {"--kvd", "PATH",
                     "the program that reads a backup of --files; default: the kvd beside kvctl"}},
        .details = "Restores missing set elements, hash fields, sorted set members and stream "
@@ -54,7 +58,8 @@ std::vector<CommandSpec> backup_commands() {
                   "that still differ from the backup are reported, and only --replace overwrites "
                   "them. A second run changes nothing, and an interrupted run can be resumed. For "
                   "a directory, the newest backup is used. --db 3 restores only database 3. "
-                  "Each key goes to the shard that owns its slot now. "
+                  "Each key goes to the shard that owns its slot now. If some of these shards "
+                  "were lost and started anew, the others are left out. "
                   "Verifies the whole backup before it writes anything. After restoring another "
                   "cluster's backup, this cluster refuses the nodes of that cluster.",
        .examples = "kvctl restore /var/backups/starling --dry-run\n"

@@ -116,7 +116,8 @@ std::vector<CommandSpec> cluster_commands() {
             {"--members", "A,B,C", "for split: the members of SHARD that form the new shard"},
             {"--yes", "", "for the first split: confirm that all clients speak Redis Cluster"},
             {"--no-wait", "", "for split: return when it has begun"},
-            {"--wait", "", "for init: wait for nodes that are not up yet, for --timeout (300s)"}},
+            {"--wait", "", "for init: wait for nodes that are not up yet, for --timeout (300s)"},
+            {"--force", "", "for forget: also if another node may still reach the shard"}},
        .details =
            "`status` lists the shards, and exits with 6 if it shows a warning. `init` makes the "
            "addressed cluster a shard with all slots; --slots is for new nodes that were started "
@@ -239,11 +240,13 @@ std::vector<CommandSpec> cluster_commands() {
        .group = "Cluster",
        .summary = "replace the state of the addressed node by that of another member",
        .positionals = {},
-       .options = {},
-       .details = "For a node that `verify` or `status` reports as different. A node that detects "
+       .options = {{"--from", "NAME", "the member whose state is copied"}},
+       .details = "For a node that `verify` or `status` reports as different. Without --from, more "
+                  "than half of the reachable members must have equal data, and one of them is "
+                  "copied. Readers of the change feed begin again. A node that detects "
                   "corruption repairs itself. Writes that only this node has are kept. It is not "
                   "ready during the repair.",
-       .examples = "kvctl -n 127.0.0.1:7101 repair",
+       .examples = "kvctl -n 127.0.0.1:7101 repair\nkvctl -n 127.0.0.1:7101 repair --from a",
        .run = run_repair},
       {.name = "raise-format",
        .group = "Cluster",

@@ -100,6 +100,9 @@ class Examination {
   // tells.
   void check_members(const StatusView& view) {
     for (const MemberView& member : view.members) {
+      if (member.self && view.members.size() > 1) {
+        check_join(view);
+      }
       if (member.self || !member.reachable()) {
         continue;
       }
@@ -114,12 +117,22 @@ class Examination {
       const auto answer = other.client().call<std::string>({.code = CommandCode::status});
       if (answer) {
         fine(fmt::format("{} answers at {}", member.name, member.client));
+        check_join(parse_status(*answer).value_or(StatusView()));
       } else {
         trouble(fmt::format("{} is up, but does not answer from here at {}: {}", member.name,
                             member.client, answer.error().message),
                 "start it with --advertise-client and an address that clients reach, or open the "
                 "port");
       }
+    }
+  }
+
+  void check_join(const StatusView& member) {
+    if (member.has_join == false) {
+      trouble(member.name +
+                  " has no --join: on an empty disk it would serve clients without the data, "
+                  "users and strong keys of the cluster",
+              "give every node the same `join` list, with the peer addresses of all members");
     }
   }
 

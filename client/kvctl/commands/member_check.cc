@@ -110,6 +110,22 @@ std::expected<bool, CheckError> MemberCheck::catches_up_with(const MemberCheck& 
   return std::unexpected(CheckError{this, answer.error()});
 }
 
+std::vector<MemberCheck> checks_of(Session& session, const StatusView& view, std::int64_t rate) {
+  std::vector<MemberCheck> members;
+  for (const MemberView& member : view.members) {
+    if (!member.self && (member.state != "up" || member.client.empty())) {
+      continue;
+    }
+    Globals globals = session.globals();
+    if (!member.self) {
+      globals.nodes = {member.client};
+    }
+    members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
+                    rate);
+  }
+  return members;
+}
+
 std::expected<void, CheckError> read_members(std::vector<MemberCheck>& members) {
   Progress progress(0, Progress::Unit::keys);
   std::mutex mutex;

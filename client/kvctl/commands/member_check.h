@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/command.h"
+#include "client/kvctl/base/status_view.h"
 
 namespace starling::cli {
 
@@ -69,6 +70,10 @@ class MemberCheck {
   std::chrono::steady_clock::time_point next_bucket_;
 };
 
+inline constexpr std::int64_t usual_verify_rate = 64;  // MiB per second
+// One for each connected member. The addressed node comes first.
+[[nodiscard]] std::vector<MemberCheck> checks_of(Session& session, const StatusView& view,
+                                                 std::int64_t rate);
 // Calls `read_all` of all members at the same time, and shows the progress.
 [[nodiscard]] std::expected<void, CheckError> read_members(std::vector<MemberCheck>& members);
 

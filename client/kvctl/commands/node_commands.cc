@@ -64,12 +64,13 @@ void print_digest(const StatusView& view) {
   }
 }
 
-// The member's data beside that of the asked node.
+// The member's data beside that of the majority, or else beside that of the asked node.
 std::string data_of_member(const StatusView& view, const MemberView& member) {
+  const std::string usual = view.majority_digest().value_or(view.digest);
   return !member.reachable()                            ? "unknown"
          : !member.self && !member.version_equal        ? "replicating"
          : member.digest.empty() || view.digest.empty() ? "equal version"
-         : member.digest == view.digest                 ? "equal"
+         : member.digest == usual                       ? "equal"
                                                         : styled(Style::bad, "DIFFERENT");
 }
 
@@ -78,7 +79,8 @@ void print_late_digests(const StatusView& view) {
   print_line("");
   print_digest(view);
   for (const MemberView& member : view.members) {
-    if (!view.digest.empty() && !member.self && member.reachable()) {
+    const bool is_outvoted = view.majority_digest().value_or(view.digest) != view.digest;
+    if (!view.digest.empty() && (!member.self || is_outvoted) && member.reachable()) {
       print_line(fmt::format("  {}  {}", escaped(member.name), data_of_member(view, member)));
     }
   }

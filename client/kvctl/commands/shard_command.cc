@@ -34,15 +34,47 @@ Result<ShardView> ask_shard_view(Session& session) {
   return parse_status(*answer).value_or(StatusView()).shard.value_or(ShardView());
 }
 
+Session session_at(Globals globals, const shard::Member& member) {
+  globals.nodes = {member.client_address};
+  return direct_session(std::move(globals));
+}
+
+// Why the shard may still serve clients, although the addressed node does not reach it. Empty if
+// most other nodes confirm its loss. The addressed node checks its own links.
+std::string sign_of_life(Globals globals, const shard::Routes& routes, const shard::Route& lost) {
+  globals.timeout = 2s;
+  std::size_t others = 0;
+  std::size_t confirmations = 0;
+  for (const shard::Route& route : routes) {
+    for (const shard::Member& member : route.members) {
+      Session session = session_at(globals, member);
+      const auto seen = ask_routes(session.client());
+      if (!seen && member.is_ready) {
+        return member.name + " runs but cannot be asked, and may be connected to it";
+      }
+      for (const shard::Route& there : seen.value_or(shard::Routes())) {
+        if (there.claim.is_or_descends_from(lost.claim.id) &&
+            std::ranges::any_of(there.members, &shard::Member::is_ready)) {
+          return member.name + (&route == &lost ? " answers" : " is connected to it");
+        }
+      }
+      others += &route != &lost ? 1 : 0;
+      confirmations += &route != &lost && seen ? 1 : 0;
+    }
+  }
+  return 2 * confirmations > others
+             ? ""
+             : fmt::format("only {} of the {} other nodes answer, so they may be partitioned",
+                           confirmations, others);
+}
+
 // Asks every ready member, because only the one that sweeps knows how far it is.
 Result<ShardView> ask_members(Shard& shard) {
   auto view = ask_shard_view(shard.session);
   for (const shard::Member& member : shard.route.members) {
     if (view && member.is_ready && !member.client_address.empty() && view->split &&
         view->split->step == "sweep") {
-      Globals globals = shard.session.globals();
-      globals.nodes = {member.client_address};
-      Session session(std::move(globals));
+      Session session = session_at(shard.session.globals(), member);
       if (const auto other = ask_shard_view(session); other && other->split) {
         view->split->permille = std::max(view->split->permille, other->split->permille);
       }
@@ -84,13 +116,31 @@ void print_shard(shard::Route route, const std::optional<SplitView>& split) {
   }
 }
 
+std::set<std::string> missing_rules(const std::vector<ShardView>& shards) {
+  std::set<std::string> all;
+  for (const ShardView& shard : shards) {
+    all.insert(shard.rules.begin(), shard.rules.end());
+  }
+  std::set<std::string> problems;
+  for (const ShardView& shard : shards) {
+    for (const std::string& rule : all) {
+      if (!shard.rules.contains(rule)) {
+        problems.insert(fmt::format(
+            "strong rules differ between shards: {} lacks one; run `kvctl strong add {}` there",
+            shard.name, rule));
+      }
+    }
+  }
+  return problems;
+}
+
 std::string shard_misuse(const Invocation& call) {
   const std::map<std::string, std::set<std::string_view>> options_of{
       {"status", {}},
       {"init", {"--slots", "--wait"}},
       {"split", {"--new", "--slots", "--members", "--yes", "--no-wait"}},
       {"assign", {}},
-      {"forget", {}}};
+      {"forget", {"--force"}}};
   const std::string& action = call.args.front();
   if (!options_of.contains(action)) {
     return "the first argument is status, init, split, assign or forget";
@@ -174,9 +224,12 @@ class ShardCommand {
     const auto of_node = ask_shard_view(session_).value_or(ShardView()).problems;
     std::set<std::string> problems(of_node.begin(), of_node.end());
     std::erase_if(*shards, [](const Shard& shard) { return shard.route.claim.id == 0; });
+    std::vector<ShardView> views;
     for (Shard& shard : *shards) {
       const auto answer = ask_members(shard);
-      if (!answer) {
+      if (answer && !answer->slots.empty()) {
+        views.push_back(*answer);
+      } else if (!answer) {
         problems.insert(fmt::format("no status of shard {}: {}", shard.route.claim.name,
                                     answer.error().message));
       }
@@ -185,6 +238,7 @@ class ShardCommand {
       globals().json ? list.push_back(json_of_shard(shard.route, view.split))
                      : print_shard(shard.route, view.split);
     }
+    problems.merge(missing_rules(views));
     if (globals().json) {
       print_line(json_line(Json{{"shards", list}, {"problems", problems}}));
     } else if (shards->empty() && problems.empty()) {
@@ -197,10 +251,35 @@ class ShardCommand {
     return problems.empty() ? exit_ok : exit_unhealthy;
   }
 
+  Result<void> check_lost() {
+    const auto routes = ask_routes(session_.client());
+    if (!routes) {
+      return std::unexpected(routes.error());
+    }
+    for (const shard::Route& route : *routes) {
+      const bool seems_lost = route.claim.name == shard_ &&
+                              std::ranges::none_of(route.members, &shard::Member::is_ready);
+      if (const std::string sign = seems_lost ? sign_of_life(globals(), *routes, route) : "";
+          !sign.empty()) {
+        return std::unexpected(
+            Error{ErrorCode::refused,
+                  fmt::format("shard {} may still serve clients: {}; repair the network or stop "
+                              "its nodes first, or end it for good with --force",
+                              shard_, sign)});
+      }
+    }
+    return {};
+  }
+
   int change(const std::string& action) {
     Command command{.code = CommandCode::shard, .args = call_.args};
     if (action == "init") {
       command.args.push_back(call_.option("--slots"));
+    }
+    if (action == "forget" && !call_.has("--force")) {
+      if (const auto lost = check_lost(); !lost) {
+        return failed(session_, lost.error());
+      }
     }
     auto done = session_.client().execute({command});
     while (!done && call_.has("--wait") && Clock::now() < begin_ + timeout_.value_or(300s) &&

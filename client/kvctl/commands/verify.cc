@@ -1,4 +1,4 @@
-// verify and repair: read all stored data at every member and compare it.
+// The command verify: reads all stored data at every member and compares it.
 #include <cstdint>
 #include <ranges>
 #include <set>
@@ -22,30 +22,11 @@ namespace {
 
 using Json = nlohmann::ordered_json;
 
-constexpr std::int64_t usual_rate = 64;
-
 std::string field_text(const Json& line, const char* name) {
   const auto found = line.find(name);
   return found == line.end()  ? std::string()
          : found->is_string() ? found->get<std::string>()
                               : found->dump();
-}
-
-// The addressed node comes first.
-std::vector<MemberCheck> members_of(Session& session, const StatusView& view, std::int64_t rate) {
-  std::vector<MemberCheck> members;
-  for (const MemberView& member : view.members) {
-    if (!member.self && (member.state != "up" || member.client.empty())) {
-      continue;
-    }
-    Globals globals = session.globals();
-    if (!member.self) {
-      globals.nodes = {member.client};
-    }
-    members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
-                    rate);
-  }
-  return members;
 }
 
 struct Findings {
@@ -115,7 +96,7 @@ Failure failure_of(const Findings& findings, Session& session) {
 
 int run_verify(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
-  std::int64_t rate = usual_rate;
+  std::int64_t rate = usual_verify_rate;
   if (call.has("--rate")) {
     const auto rate_option = parse_count(call.option("--rate"));
     if (!rate_option || *rate_option == 0 || *rate_option > 4096) {
@@ -132,7 +113,7 @@ int run_verify(Session& session, const Invocation& call) {
   if (!view) {
     return fail(globals, malformed_reply("verify", view.error(), session.where()));
   }
-  std::vector<MemberCheck> members = members_of(session, *view, rate);
+  std::vector<MemberCheck> members = checks_of(session, *view, rate);
   if (const auto read = read_members(members); !read) {
     return fail(globals, read.error().member->session(), "verify", read.error().error);
   }
@@ -163,27 +144,6 @@ int run_verify(Session& session, const Invocation& call) {
   }
   print_as_text(members, findings);
   return findings.is_valid() ? exit_ok : fail(globals, failure_of(findings, session));
-}
-
-int run_repair(Session& session, const Invocation& /*call*/) {
-  const Globals& globals = session.globals();
-  const auto done = session.client().execute(
-      {{.code = CommandCode::repair, .db = 0, .key = {}, .args = {}, .number = 0}});
-  if (!done && done.error().reason == ErrorReason::no_repair_source) {
-    Failure failure = describe(done.error(), "repair", session.where());
-    failure.cause = "a repair needs the state of another member";
-    failure.advice =
-        "start another member; a sole member needs `kvctl restore` of a backup into an empty "
-        "directory";
-    return fail(globals, failure);
-  }
-  if (!done) {
-    return fail(globals, session, "repair", done.error());
-  }
-  print_line(globals.json ? Json{{"repairing", true}}.dump()
-                          : std::string("replacing this node's state with that of another member; "
-                                        "`kvctl status` shows the progress"));
-  return exit_ok;
 }
 
 }  // namespace starling::cli

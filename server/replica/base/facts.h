@@ -14,7 +14,10 @@ inline constexpr std::string_view fact_promises = "closings";  // seal promises 
 inline constexpr std::string_view fact_ends = "ends";          // where sealed origins end
 inline constexpr std::string_view fact_fence = "fence";        // why all others refuse this node
 inline constexpr std::string_view fact_clocks = "clocks";  // how clocks of processes differ (R4.4)
-inline constexpr std::string_view fact_joined = "joined";  // V that this node had to reach to serve
+// The V that this node had to reach to serve, and the hash of the --join that led to it. Empty: the
+// node has learned that it was wiped, and has not caught up yet.
+inline constexpr std::string_view fact_joined = "joined";
+inline constexpr std::string_view fact_repair_source = "source";  // its node id; empty: any member
 inline constexpr std::string_view fact_predecessors = "predecessors";  // node ids (R8.3)
 inline constexpr std::string_view fact_format = "format";              // see DiskFormat
 inline constexpr std::string_view fact_shard = "shard";                // its id and epoch (R11.2)

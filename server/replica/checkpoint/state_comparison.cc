@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/state_join.h"
 #include "crdt/varint.h"
@@ -76,6 +77,26 @@ StoreResult<void> for_each_row(const Snapshot& snapshot, const std::string& afte
     }
   }
   return {};
+}
+
+// True if the cell has a dot that `seen` lacks, and that is not of a batch.
+bool has_new_ordinary_dot(const CellValue& cell, const VersionVector& seen) {
+  const auto is_new = [&](const Dot& dot) {
+    return dot.n > 0 && !is_strong(dot.origin) && !seen.covers(dot);
+  };
+  if (const auto* totals = std::get_if<OriginTotals>(&cell)) {
+    return std::ranges::any_of(totals->parts(), [&](const TotalPart& part) {
+      return is_new({part.origin, part.n}) || is_new(part.reset_by);
+    });
+  }
+  return std::ranges::any_of(std::get<DottedCell>(cell).siblings(), is_new, &Sibling::dot);
+}
+
+bool has_all_batches(const VersionVector& ours, const VersionVector& theirs) {
+  return ours.sealed_epoch(strong_node) >= theirs.sealed_epoch(strong_node) &&
+         std::ranges::all_of(theirs.components(), [&](const auto& one) {
+           return !is_strong(one.origin) || ours.covers({one.origin, one.n});
+         });
 }
 
 // The checkpoint row of the joined state. `ours` has numbers for the origins of both states.
@@ -285,6 +306,10 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
   std::size_t registers = 0;
   // A new orphan takes a write of each side. Our write is not among the kept rows, but theirs is.
   const bool both_wrote = !now.seen.leq(theirs_.seen);
+  // A delete leaves no dot. It was an ordinary one if the peer has no batch that we lack.
+  const bool deletes_are_ordinary = has_all_batches(now.seen, theirs_.seen);
+  bool has_later_rules = false;
+  std::optional<ObjectKey> broken;
   const auto kept = kept_->rows();
   for (std::uint64_t i = 0; kept->valid() && kept->key() < meta_prefix; kept->next(), ++i) {
     if (mutant("partial_install") && i % 3 == 2) {
@@ -299,6 +324,12 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
       return std::unexpected(undecodable_row("this node"));
     }
     const CellValue joined = join_states({*ours, now.seen}, {*theirs, theirs_.seen});
+    has_later_rules = has_later_rules || key.object == ObjectKey{internal_db, strong_settings_key};
+    if (!broken && is_strong_ && is_strong_(key.object) &&
+        (has_new_ordinary_dot(*theirs, now.seen) ||
+         (deletes_are_ordinary && is_present(*ours) && !is_present(joined)))) {
+      broken = key.object;
+    }
     if (registers < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
       met_.push_back(key);
       ++registers;
@@ -311,6 +342,11 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
     if (auto written = indexer.write(row, key, *ours, joined, stored); !written) {
       return written;
     }
+  }
+  if (broken && !has_later_rules) {  // these may have made the key an ordinary one
+    broken_key_ = std::move(broken);
+    return std::unexpected(
+        StoreError{StoreError::Code::refused, "it has an ordinary write of a strong key"});
   }
   for (; kept->valid(); kept->next()) {
     indexer.rows().put(kept->key(), kept->value());  // answers for retries

@@ -3,11 +3,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_set>
+#include <utility>
 #include <vector>
 
 #include "crdt/cell.h"
@@ -64,6 +66,8 @@ class StateComparison {
       std::uint64_t salt, const CodedSymbols& theirs);
   // Takes the next rows of the peer, as in wire::StateRows. `last`: there are no more.
   [[nodiscard]] StoreResult<void> take(std::string_view rows, bool last);
+  // Makes `resolve` fail if the peer has ordinary writes of these keys that we lack (R10.6).
+  void guard(std::function<bool(const ObjectKey&)> is_strong) { is_strong_ = std::move(is_strong); }
   // Call this after the last row: writes the file that turns our present state, at its W, into the
   // join of both states. The file must be ingested while W is unchanged.
   [[nodiscard]] StoreResult<std::unique_ptr<CheckpointWriter>> resolve(Store& store,
@@ -75,6 +79,8 @@ class StateComparison {
   [[nodiscard]] bool complete() const { return own_rows_ == nullptr; }
   // The first thousand registers and totals to which both sides contributed. Valid after `resolve`.
   [[nodiscard]] const std::vector<CellKey>& met() const { return met_; }
+  // The strong key at which `resolve` has failed.
+  [[nodiscard]] const std::optional<ObjectKey>& broken_key() const { return broken_key_; }
   // The number of stored differences.
   [[nodiscard]] std::uint64_t different() const { return different_; }
 
@@ -99,6 +105,8 @@ class StateComparison {
   std::optional<RowNumbers> different_own_;  // our rows that differ, if coded symbols were used
   std::string last_key_;
   std::vector<CellKey> met_;
+  std::function<bool(const ObjectKey&)> is_strong_;
+  std::optional<ObjectKey> broken_key_;
   double estimate_ = 0;
   std::uint64_t different_ = 0;
 };

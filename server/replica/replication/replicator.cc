@@ -21,6 +21,8 @@ Replicator::Replicator(Group& group, const Config& config, std::uint64_t node, K
       catch_up_(node, group.applied(), config),
       fence_(std::move(known.fence)),
       predecessors_(std::move(known.predecessors)),
+      joined_(known.joined),
+      join_is_used_(known.join_is_used),
       random_state_(splitmix64(config.random_seed ^ node)) {
   if (!fence_.empty()) {
     event(Severity::error, fence_);
@@ -86,12 +88,21 @@ void Replicator::received(PeerReceived&& input, Now now) {
                      std::holds_alternative<wire::Usage>(input.message);
   look_around_us_ = flows ? look_around_us_ : 0;
   if (const auto* hello = std::get_if<wire::Hello>(&input.message)) {
-    on(link, *hello, now);
+    if (!link.offer) {
+      on(link, *hello, now);
+    }
     return;
   }
   if (const auto* goodbye = std::get_if<wire::Goodbye>(&input.message)) {
     on(link, *goodbye, now);
     return;
+  }
+  if (link.offer) {
+    on(link, wire::Hello(*link.offer), now);
+    look_around_us_ = 0;
+    if (!links_.contains(input.connection)) {
+      return;
+    }
   }
   if (!link.greeted ||
       refuses_as_outdated(link, link.name, link.feature_level, link.has_strong_keys, now)) {
@@ -141,23 +152,6 @@ void Replicator::received(PeerReceived&& input, Now now) {
   } else if (auto* strong = std::get_if<wire::Strong>(&input.message)) {
     strong_.push_back({link.connection, link.origin, std::move(strong->bytes)});
     wants_tick_ = true;
-  }
-}
-
-// A joining node has caught up when it has everything that its first ready peer had when they met
-// (R5.7). Two empty nodes that name each other in --join have nothing to wait for.
-void Replicator::consider_join_goal(bool good, const VersionVector& applied) {
-  if (good && !join_goal_) {
-    join_goal_ = applied;
-  }
-}
-
-// The member that gave the goal may have lost its disk since, and with it entries that nobody else
-// has. So it is as good to have everything that any ready member has now.
-void Replicator::reconsider_join_goal(const VersionVector& applied) {
-  if (join_goal_ && !join_goal_->leq(group_.applied()) && !applied.empty() &&
-      applied.leq(group_.applied())) {
-    join_goal_ = applied;
   }
 }
 
@@ -296,10 +290,7 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
   link.has_heartbeat = true;
   link.shard = message.shard;
   note_key_rows(link, message.key_rows);
-  consider_join_goal(message.ready, message.applied);
-  if (message.ready) {
-    reconsider_join_goal(message.applied);
-  }
+  consider_join_goal(link);
   note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, delay_us}, now);
   link.members_hash = message.members_hash;
   link.linked = message.linked;

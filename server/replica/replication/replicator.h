@@ -37,6 +37,8 @@ inline constexpr std::uint64_t redial_us = 10'000'000;
 // The delay before the next attempt to connect. It doubles with every failure, up to a limit.
 // Jitter keeps nodes from dialling in step.
 [[nodiscard]] std::uint64_t dial_backoff_us(std::uint64_t failures, std::uint64_t random);
+// Of the addresses of --join, in any order.
+[[nodiscard]] std::uint64_t hash_of_join(const Config& config);
 
 // One connection to a peer. Nothing in it survives the connection: the next one begins with a new
 // Hello.
@@ -46,6 +48,9 @@ struct Link {
   std::string dialed;  // the address, if outbound
   std::uint64_t opened_us = 0;
 
+  // The Hello of a stranger that has dialled, until its next message shows that it accepts this
+  // node. So a node never becomes a member of a cluster that it refuses (R8.4).
+  std::optional<wire::Hello> offer;
   bool greeted = false;  // the Hello of the peer was accepted
   std::uint64_t node = 0;
   std::string name;
@@ -139,10 +144,10 @@ template <typename Message>
 // entries of other origins from any peer that has them. The log is the buffer: each peer has a
 // cursor and no queue (R6.1, I8).
 // Files: replicator_links.cc has the connections, _hello.cc their first and last message, _push.cc
-// the outgoing and _pull.cc the incoming entries, _members.cc the member list, _seals.cc the ended
-// origins, _predecessors.cc the clusters of restored backups, _shards.cc the border of the shard,
-// _usage.cc the messages for key eviction. replicator.cc has the parts that they share. Runs on:
-// main thread.
+// the outgoing and _pull.cc the incoming entries, _admission.cc new members, _members.cc the member
+// list, _seals.cc the ended origins, _predecessors.cc the clusters of restored backups, _shards.cc
+// the border of the shard, _usage.cc the messages for key eviction. replicator.cc has the parts
+// that they share. Runs on: main thread.
 class Replicator {
  public:
   // Stored facts from before this start.
@@ -153,6 +158,8 @@ class Replicator {
     SealPromises promises;
     std::string fence;  // see refused_for_good
     NodeIds predecessors;
+    bool joined = false;        // see has_joined
+    bool join_is_used = false;  // the present --join has given this node its first data
   };
   Replicator(Group& group, const Config& config, std::uint64_t node, Known known);
 
@@ -197,6 +204,12 @@ class Replicator {
   void heal(const std::vector<std::uint64_t>& nodes);
   [[nodiscard]] bool is_cut(std::uint64_t node) const { return cut_all_ || cut_.contains(node); }
 
+  // -- a new node (R5.7) --
+  // False until this node has everything that the first ready member had when they met.
+  [[nodiscard]] bool has_joined() const { return joined_; }
+  // Call it once in each tick. Returns the value of `fact_joined` if that has changed.
+  [[nodiscard]] std::optional<std::string> update_join(Now now);
+
   // -- members that will not return --
   // Forgets the members with these names or node ids that are away. No log is kept for them, and
   // health no longer reports them. If a forgotten node returns, the members refuse it and tell it
@@ -208,6 +221,8 @@ class Replicator {
   [[nodiscard]] const std::string& refused_for_good() const { return fence_; }
   void refuse_for_good(const std::string& why,
                        const std::string& rescue = "`kvctl salvage MEMBER` gives them to a member");
+  // Makes a connected node refuse itself, because it has data that no member may accept (R10.6).
+  void expel(std::uint64_t node, const std::string& why, Now now);
   [[nodiscard]] bool fence_changed();  // since the last call: persist refused_for_good()
 
   // -- predecessors: nodes of other clusters whose backups were restored into this one (R8.3) --
@@ -429,6 +444,12 @@ class Replicator {
   void on(Link& link, const wire::Usage& message);
 
   [[nodiscard]] bool acceptable(Link& link, const wire::Hello& hello, Now now);
+  // True if the two nodes have no member in common.
+  [[nodiscard]] bool is_stranger(const wire::Hello& hello) const;
+  [[nodiscard]] bool knows_no_data() const;
+  [[nodiscard]] bool survives_wipe(const wire::Hello& hello);
+  [[nodiscard]] bool admits_stranger(Link& link, const wire::Hello& hello, Now now);
+  void refuse_as_foreign(Link& link, const std::string& text, Now now);
   [[nodiscard]] bool admits_shard(Link& link, const wire::Hello& hello, Now now);
   void drop_other_shards(Now now);
   [[nodiscard]] bool has_our_members(const Link& link) const;
@@ -440,6 +461,7 @@ class Replicator {
                            Now now);
   void end_as_restored(Link& link, const std::string& name, bool is_predecessor, Now now);
   void drop_predecessors(Now now);
+  [[nodiscard]] static NodeIds writers_in(const VersionVector& vector);
   [[nodiscard]] bool has_member_among(const NodeIds& nodes) const;
   [[nodiscard]] std::string name_conflict(std::uint64_t other) const;
   // A connected process that has the same node id and started later. Null if there is none.
@@ -455,8 +477,8 @@ class Replicator {
   void drop_duplicates(Link& link, Now now);
   void learn(const std::vector<wire::Member>& facts);
   void tell_if_full(const wire::Member& member);
-  void consider_join_goal(bool good, const VersionVector& applied);
-  void reconsider_join_goal(const VersionVector& applied);
+  void consider_join_goal(const Link& link);
+  [[nodiscard]] bool begins_cluster(Now now) const;
 
   void push_all(Now now);
   void drop_recent_own(std::uint64_t upto);
@@ -558,6 +580,9 @@ class Replicator {
   bool fence_changed_ = false;
   NodeIds predecessors_;  // sorted; none of them is in `members_`
   bool predecessors_changed_ = false;
+  bool joined_;
+  bool join_is_used_;                     // as in Known; such a list asks for no merge
+  std::optional<std::string> join_fact_;  // not stored yet
   bool told_full_ = false;
   bool has_heard_bound_ = false;
   std::uint64_t shard_revision_ = 0;  // at the last `follow_shard`

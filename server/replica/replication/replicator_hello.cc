@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "crdt/mutants.h"
 #include "server/replica/replication/replicator.h"
 #include "server/strong/raft_engine.h"
 
@@ -88,7 +89,7 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
     end(link, Reason::self, "this is yourself", now);
     return false;
   }
-  if (!admits_shard(link, hello, now) ||
+  if (!survives_wipe(hello) || !admits_shard(link, hello, now) ||
       refuses_as_restored(link, hello.name, {hello.members, hello.predecessors}, now)) {
     return false;
   }
@@ -130,7 +131,7 @@ bool Replicator::acceptable(Link& link, const wire::Hello& hello, Now now) {
       return false;
     }
   }
-  return true;
+  return !is_stranger(hello) || admits_stranger(link, hello, now);
 }
 
 // Ends the link to a node that does not know the data of the cluster (R6.2). Such a node would
@@ -160,6 +161,12 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   if (link.greeted || !acceptable(link, message, now)) {
     return;
   }
+  link.name = message.name;
+  if (!link.outbound && !link.offer && is_stranger(message) && !mutant("stranger_unconfirmed")) {
+    link.offer = message;
+    return;
+  }
+  link.offer.reset();
   if (message.name == config_.name) {
     event(Severity::error, name_conflict(message.node));
   }
@@ -168,7 +175,6 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   join_problems_.erase(link.dialed);
   led_to_members_.insert(link.dialed);
   link.node = message.node;
-  link.name = message.name;
   link.origin = message.origin;
   link.ready = message.ready;
   link.shard = message.shard;
@@ -201,7 +207,7 @@ void Replicator::on(Link& link, const wire::Hello& message, Now now) {
   if (auto interest = channels_.own_interest()) {
     say(link.connection, std::move(*interest));
   }
-  consider_join_goal(message.ready || message.applied.empty(), message.applied);
+  consider_join_goal(link);
   if (const Link* later = later_process(link)) {
     event(Severity::error, identity_conflict(link, *later));
   }

@@ -114,10 +114,13 @@ void Replicator::note_join_problem(const std::string& address, const std::string
   }
 }
 
+// All nodes have the same list, so the own address among others is no mistake.
 void Replicator::note_join_to_itself(const std::string& address) {
-  note_join_problem(address,
-                    "that is this node itself; name another member. A new cluster begins with a "
-                    "node that has an empty directory and no --join");
+  if (config_.join.size() == 1) {
+    note_join_problem(address,
+                      "that is this node itself; name another member. A new cluster begins with a "
+                      "node that has an empty directory and no --join");
+  }
 }
 
 std::string Replicator::join_problems() const {
@@ -255,7 +258,7 @@ void Replicator::dial_missing(Now now) {
         return m.node != node_ && m.state == wire::MemberState::active;
       });
   for (const std::string& address : config_.join) {
-    if (address == config_.peer_address && config_.join.size() == 1) {
+    if (address == config_.peer_address) {
       note_join_to_itself(address);
     }
     const bool known = std::ranges::any_of(members_.all(), [&](const wire::Member& m) {

@@ -8,9 +8,8 @@
 #include "server/replica/replication/salvage.h"
 
 namespace starling::replica {
-namespace {
 
-NodeIds writers_in(const VersionVector& vector) {
+NodeIds Replicator::writers_in(const VersionVector& vector) {
   NodeIds nodes;
   for (const auto& component : vector.components()) {
     if (!is_salvaged_name(component.origin)) {
@@ -23,8 +22,6 @@ NodeIds writers_in(const VersionVector& vector) {
   std::erase(nodes, strong_node);  // it is the same in every cluster
   return nodes;
 }
-
-}  // namespace
 
 bool Replicator::has_member_among(const NodeIds& nodes) const {
   return std::ranges::any_of(nodes, [&](std::uint64_t node) {
@@ -89,8 +86,6 @@ void Replicator::drop_predecessors(Now now) {
   }
 }
 
-// The reason `ended` would stop the old node, whose cluster may be in use: a backup also makes
-// copies.
 void Replicator::end_as_restored(Link& link, const std::string& name, bool is_predecessor,
                                  Now now) {
   const std::string& old_name = is_predecessor ? name : config_.name;
@@ -103,13 +98,7 @@ void Replicator::end_as_restored(Link& link, const std::string& name, bool is_pr
                            "old.backup` at the new cluster, with "
                            "--replace for keys that differ. Then start the old node with an empty "
                            "directory and --join (docs/operate/disaster-recovery.md)";
-  if (!conflicts_.contains(text)) {
-    event(Severity::error, text);
-  }
-  note_conflict(text, now);
-  note_join_problem(link.dialed, text, true);
-  note_dial_problem(link, "a node of another cluster answers there");
-  end(link, wire::Goodbye::Reason::wrong_cluster, text, now);
+  refuse_as_foreign(link, text, now);
 }
 
 }  // namespace starling::replica

@@ -37,6 +37,9 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
   const Group::Admitted admitted = group_.admit(std::move(message.run), group_.stamp_ms(now));
   if (admitted.admission == Group::Admission::stalled) {
     event(Severity::error, "entries from " + link.name + " are not accepted: " + admitted.problem);
+    if (admitted.breaks_rule && origin.node == link.node) {
+      expel(link.node, admitted.problem, now);
+    }
     return;
   }
   // If the peer has more of a pulled origin, pull it at once. But wait if nothing in this answer

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <string_view>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/checkpoint/file_piece.h"
 #include "server/replica/checkpoint/state_comparison.h"
@@ -91,7 +93,10 @@ StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
       readiness_(readiness),
       damage_(damage),
       checkpoints_(checkpoints),
-      pending_(pending) {}
+      pending_(pending) {
+  const std::string fact = store.get_fact(fact_repair_source).value_or(std::nullopt).value_or("");
+  repair_source_ = damage.is_noted() ? ByteReader(fact).be<std::uint64_t>() : 0;
+}
 
 StateTransfer::~StateTransfer() = default;
 
@@ -152,6 +157,13 @@ std::optional<View::StateSync> StateTransfer::progress() const {
 
 void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   using Step = Transfer::Step;
+  if (std::exchange(source_changed_, false)) {
+    effects.facts.push_back({std::string(fact_repair_source), encode_node_ids({repair_source_})});
+  }
+  if (transfer_ != nullptr && replaces() && transfer_->step != Step::comparing &&
+      repair_source_ != 0 && repair_source_ != transfer_->node) {
+    end();
+  }
   if (!replicator_.refused_for_good().empty()) {
     if (transfer_ != nullptr) {
       end();  // the state stays as it is, for salvage
@@ -191,6 +203,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
         pending_.want_tick();
       } else if (settled(effects)) {
         transfer.step = Step::resolving;
+        guard_strong_keys();
         effects.state_job =
             std::make_unique<StateJob>(std::move(transfer.comparison), config_.sort_bytes());
       }
@@ -264,14 +277,52 @@ void StateTransfer::begin(Now now) {
       "no log reaches back to what this node lacks: it takes over the state of " + transfer.name);
 }
 
-std::vector<const Link*> StateTransfer::replacements() const {
+// The check of the log (Group::admit), for rows. The job runs on another thread, and gets copies.
+void StateTransfer::guard_strong_keys() {
+  const strong::Settings* const rules = group_.strong().rules();
+  if (rules == nullptr || mutant("rows_admit_strong_keys")) {
+    return;
+  }
+  const ShardSettings* const shard = group_.shard().settings();
+  transfer_->comparison->guard(
+      [rules = *rules,
+       slots = shard != nullptr ? shard->claim.slots : shard::Slots::all()](const ObjectKey& key) {
+        const strong::Rule* const rule = rules.rule_of(key);
+        return rule != nullptr && !rule->is_pending && slots.has_key(key.key.view());
+      });
+}
+
+std::vector<const Link*> StateTransfer::replacements(std::uint64_t source) const {
+  const bool takes_any =
+      source == 0 || replicator_.members().has_left(source) || mutant("repair_takes_any_source");
   std::vector<const Link*> links = replicator_.links();
-  std::erase_if(links, [](const Link* link) { return !link->ready; });
+  std::erase_if(links, [&](const Link* link) {
+    return !link->ready || (!takes_any && link->node != source);
+  });
   return links;
 }
 
+bool StateTransfer::repair(std::uint64_t source) {
+  if (replacements(source).empty()) {
+    return false;
+  }
+  source_changed_ = std::exchange(repair_source_, source) != source || source_changed_;
+  store_.known_damage().note({}, "`kvctl repair` was asked for");
+  pending_.want_tick();
+  return true;
+}
+
+void StateTransfer::announce_repair(Now now) {
+  if (owes_announcement_ && !group_.full() &&
+      group_.locks().allows(internal_db, scripts_key, KeyLocks::Use::write)) {
+    owes_announcement_ =
+        !group_.run([](Transaction& transaction) { transaction.remove(repair_cell()); },
+                    group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
+  }
+}
+
 void StateTransfer::begin_replacement(Now now) {
-  const std::vector<const Link*> sources = replacements();
+  const std::vector<const Link*> sources = replacements(repair_source_);
   if (sources.empty() || readiness_.stopping() || !readiness_.joined() || !store_.has_room(0)) {
     return;
   }
@@ -396,6 +447,9 @@ void StateTransfer::job_done(StateJobDone done, Now now) {
   using Step = Transfer::Step;
   Transfer& transfer = *transfer_;
   if (done.error) {
+    if (done.comparison != nullptr && done.comparison->broken_key()) {
+      replicator_.expel(transfer.node, wrote_strong_key(*done.comparison->broken_key()), now);
+    }
     give_up(done.error->message, now);
     return;
   }
@@ -467,6 +521,8 @@ StoreResult<bool> StateTransfer::install(Now now) {
   if (replaces()) {
     store_.known_damage().clear();
     copy_place_.reset();
+    source_changed_ = std::exchange(repair_source_, 0) != 0;
+    owes_announcement_ = !mutant("repair_keeps_cursors");
   }
   const std::unique_ptr<Transfer> transfer = std::move(transfer_);
   const VersionVector before = group_.applied();

@@ -64,8 +64,12 @@ class StateTransfer {
   [[nodiscard]] bool blocks_checkpoints() const;
   // A replacement needs the log behind this position. The largest number if there is none.
   [[nodiscard]] std::uint64_t needed_position() const;
-  // True if a connected and ready member could supply a replacement.
-  [[nodiscard]] bool has_replacement() const { return !replacements().empty(); }
+  // Has our state replaced by that of this member, also after a restart; 0: of any. False, without
+  // an effect, if no such member is connected and ready.
+  [[nodiscard]] bool repair(std::uint64_t source);
+  // After a replacement, writes the entry that expires the cursors of the feed (R13.2). Call it
+  // before the record of the tick is taken.
+  void announce_repair(Now now);
 
   // True if a transfer has ended since the last call, with or without success. Entries of peers
   // that waited for it can now be applied.
@@ -97,7 +101,8 @@ class StateTransfer {
   [[nodiscard]] bool settled(const Effects& effects);
   void give_up(const std::string& why, Now now);
   void end();
-  [[nodiscard]] std::vector<const Link*> replacements() const;
+  [[nodiscard]] std::vector<const Link*> replacements(std::uint64_t source) const;
+  void guard_strong_keys();
 
   Store& store_;
   const Config& config_;
@@ -117,6 +122,9 @@ class StateTransfer {
   bool began_empty_ = false;  // the latest transfer was a first copy, and has not succeeded
   bool finished_ = false;
   bool ends_changed_ = false;
+  std::uint64_t repair_source_ = 0;
+  bool source_changed_ = false;  // and not stored yet
+  bool owes_announcement_ = false;
   std::shared_ptr<const CopyPlace> copy_place_;  // where a replacement joins our log
   std::string failure_;
 };

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "crdt/internal_db.h"
+
 namespace starling::replica {
 namespace {
 
@@ -11,6 +13,13 @@ ScopeLevel level_of(const Op& op) {
 }
 
 }  // namespace
+
+CellKey repair_cell() { return {{internal_db, scripts_key}, {CellKind::deadline, {}}}; }
+
+bool announces_repair(const Op& op) {
+  return op.key.object.db == internal_db && std::holds_alternative<Remove>(op.change) &&
+         op.key == repair_cell();
+}
 
 bool FeedScope::has(const Op& op) const {
   const ScopeLevel level = level_of(op);
@@ -48,7 +57,7 @@ void FeedWaits::end(Wait& wait, const VersionVector& applied) {
 }
 
 void FeedWaits::wrote(const Op& op, const VersionVector& applied) {
-  if (level_of(op) != ScopeLevel::key) {
+  if (level_of(op) != ScopeLevel::key || announces_repair(op)) {
     wrote_everything(applied);
     return;
   }

@@ -16,6 +16,11 @@
 
 namespace starling::replica {
 
+// A node whose state was replaced removes this cell, which never exists. The op changes no data.
+// It expires the cursors before it, whose readers may have got wrong values (R13.2).
+[[nodiscard]] CellKey repair_cell();
+[[nodiscard]] bool announces_repair(const Op& op);
+
 // The keys of one database that begin with a prefix.
 struct FeedScope {
   std::uint8_t db = 0;

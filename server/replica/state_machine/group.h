@@ -148,6 +148,7 @@ class Group {
     std::uint64_t entries = 0;  // applied, including held ones that became ready
     std::string problem;        // if stalled: the reason, for people
     bool is_locked = false;     // the rest waits for a long command
+    bool breaks_rule = false;   // stalled at an ordinary write of a strong key
   };
   [[nodiscard]] Admitted admit(Run run, std::uint64_t unix_ms);
   // Holds back all entries of peers during a state transfer (R5.5).

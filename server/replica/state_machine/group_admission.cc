@@ -133,9 +133,8 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
                                !mutant("gate_admits_strong_keys")
                            ? first_strong_op(parsed.entry.ops, false)
                            : nullptr) {
-      return stall("it has written the strong key " + key_for_people(op->key.object) +
-                   " without knowing its rule; stop that node, and run `kvctl forget` and `kvctl "
-                   "salvage` for it");
+      admitted.breaks_rule = true;
+      return stall(wrote_strong_key(op->key.object));
     }
     if (!locks_.allow(parsed.entry)) {
       admitted.is_locked = true;

@@ -3,9 +3,15 @@
 #include <variant>
 
 #include "crdt/internal_db.h"
+#include "server/replica/objects/key_guard.h"
 #include "server/strong/codec.h"
 
 namespace starling::replica {
+
+std::string wrote_strong_key(const ObjectKey& key) {
+  return "it has written the strong key " + key_for_people(key) +
+         " without knowing its rule; run `kvctl forget` for that node at a member";
+}
 
 CellKey strong_settings_cell() {
   return {{internal_db, strong_settings_key}, {CellKind::string_register, {}}};

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -63,6 +64,8 @@ class StrongState {
   bool is_readable_ = true;
 };
 
+// Why the data of a node is refused (R10.6), for people.
+[[nodiscard]] std::string wrote_strong_key(const ObjectKey& key);
 [[nodiscard]] CellKey strong_settings_cell();
 [[nodiscard]] CellKey strong_mark_cell();
 

@@ -28,7 +28,7 @@ void Users::refresh() {
   Backend& backend = server_.backend();
   replica::Replica& replica = backend.replica();
   const std::uint64_t writes = replica.watched_keys().internal_writes();
-  if ((seen_writes_ == writes && known_) ||
+  if ((seen_writes_ == writes && known_ && replica.has_joined()) ||
       (failed_writes_ == writes && backend.now().monotonic_us < retry_at_us_)) {
     return;
   }

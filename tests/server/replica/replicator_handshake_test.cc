@@ -145,6 +145,28 @@ TEST_CASE("two processes with one identity do not keep a third node busy") {
   CHECK(cluster.messages<wire::Hello>("b", "a").size() < 50);
 }
 
+TEST_CASE("a stranger of 0.3.0 is not taken for a member because it has learned the member list") {
+  TestCluster cluster;
+  cluster.add("a");
+  cluster.add("b");
+  cluster.ask("a", set("k", "a"));
+  cluster.ask("b", set("k", "b"));
+  const std::uint64_t learned = cluster.view("a").node;
+  cluster.network = [&](const std::string& from, const std::string&, wire::PeerMessage& message) {
+    if (auto* hello = std::get_if<wire::Hello>(&message); hello != nullptr && from == "b") {
+      hello->feature_level = wire::json_feature;
+      hello->members.push_back({learned, "a", "a"});
+      hello->applied.advance({{strong_node, 2, 1}, 1});
+    }
+    return true;
+  };
+  cluster.at("b").config.join = {"a"};
+  cluster.restart("b");
+  cluster.run_ms(10'000);
+  CHECK(cluster.said("a", "has voters of strong keys"));
+  CHECK(cluster.view("a").peers.empty());
+}
+
 TEST_CASE("a node that stops says goodbye and serves nothing more") {
   TestCluster cluster;
   meet(cluster, {"b"});

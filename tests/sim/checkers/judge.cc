@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "server/replica/replication/salvage.h"
+#include "server/replica/state_machine/feed_waits.h"
 #include "server/replica/state_machine/record.h"
 #include "tests/sim/checkers/checkers.h"
 
@@ -198,6 +199,11 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
     coverage_.hit("branch ended origins sealed");
     return;
   }
+  if (replica::announces_repair(written.entry.ops.front())) {
+    history_.link(written, {});
+    node.answered = written.last().n;
+    return;
+  }
   if (written.entry.ops.front().key.cell.kind() == CellKind::json_node) {
     swept(node, written);
     return;
@@ -384,6 +390,12 @@ void Judge::unsent(std::size_t index, replica::ConnectionId connection, std::uin
 }
 
 void Judge::heard(std::size_t index, const Hearing& hearing, std::uint64_t now_us) {
+  if (strangers_.contains(index) != strangers_.contains(hearing.from) &&
+      (std::holds_alternative<wire::Push>(hearing.message) ||
+       std::holds_alternative<wire::StateRows>(hearing.message))) {
+    complain("I13", history_.node(index).name + " gets data from the stranger " +
+                        history_.node(hearing.from).name);
+  }
   if (!judges_data_) {
     return;
   }

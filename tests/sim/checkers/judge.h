@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ class Judge {
   // For clusters with strong keys: the oracle knows no batches. Only complaints count from now on.
   void leave_data_unjudged() { judges_data_ = false; }
   [[nodiscard]] bool judges_data() const { return judges_data_; }
+  // From now on no entries, rows or files may travel between this node and the others (I13).
+  void keep_apart(std::size_t node) { strangers_.insert(node); }
 
   // -- events of the cluster, in this order --
   void added(std::size_t node, const replica::Config& config);
@@ -121,6 +124,7 @@ class Judge {
   History history_;
   std::vector<std::unique_ptr<Checker>> checkers_;
   std::optional<Violation> violation_;
+  std::set<std::size_t> strangers_;
   bool judges_data_ = true;
   bool knows_all_ = true;  // false if the oracle misses a write, and so cannot judge answers
 };

@@ -512,6 +512,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_tombstones(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_states(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_copies(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_admission(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_formats(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_slow_links(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_catching_up(), std::back_inserter(list));

@@ -77,6 +77,8 @@ class Cluster final : private Endpoints {
     return std::exchange(nodes_[node]->traced, {});
   }
   [[nodiscard]] FaultyStore& disk(std::size_t node) { return nodes_[node]->disk; }
+  // A change counts from the next start.
+  [[nodiscard]] replica::Config& config(std::size_t node) { return nodes_[node]->config; }
   [[nodiscard]] NodeClock& clock(std::size_t node) { return nodes_[node]->clock; }
   [[nodiscard]] replica::View view(std::size_t node) const;
   [[nodiscard]] std::uint64_t ticks(std::size_t node) const { return nodes_[node]->ticks; }
