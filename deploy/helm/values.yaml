@@ -27,7 +27,7 @@ auth:
   usersSecret: ""                    # has `users.acl`, the first users of a new cluster
 
 strong:
-  prefixes: []  # keys that are linearizable, such as ["bull:"]
+  prefixes: []  # keys that are linearizable, such as ["{bull}:"] for BullMQ
   voters: 3     # of each shard: 1, 3 or 5
 
 # The name of this region, and the DNS domain of its Kubernetes cluster.

@@ -46,15 +46,16 @@ def start_machines(lab):
     copies = {f"{address}:tls": f"{name}/tls" for name, address in MACHINES.items()}
     shell(lab, "mkdir a b c\n" + certificates, {"scp": "cp", **copies, **ON_LOOPBACK})
     shell(lab, *spans(section("Three machines"))[:1])
-    join = re.search(r"`(--join [^`]+)`", section("Three machines"))[1]
-    nodes = []
-    for name in MACHINES:
-        node = lab.prepare(name)
-        here = {"--name a": f"--name {name}", **{f"10.0.0.1:{port}": node.doors[kind] for kind, port in PORTS.items()}}
-        line = with_names(start, here) + (with_names(join, {"10.0.0.1:7002": nodes[0].doors["peer"]}) if nodes else "")
-        node.command = lambda line=line: [BIN / "kvd", *shlex.split(line)[1:]]
-        node.working_directory, node.certificate = lab.path / name, lab.path / "certs" / "app"
-        nodes.append(node.start())
+    nodes = [lab.prepare(name) for name in MACHINES]
+    peers = ",".join(node.doors["peer"] for node in nodes)
+    for node in nodes:
+        here = {",".join(f"{address}:7002" for address in MACHINES.values()): peers, "--name a": f"--name {node.name}",
+                **{f"10.0.0.1:{port}": node.doors[kind] for kind, port in PORTS.items()}}
+        node.command = lambda line=with_names(start, here): [BIN / "kvd", *shlex.split(line)[1:]]
+        node.working_directory, node.certificate = lab.path / node.name, lab.path / "certs" / "app"
+        node.launch()
+    for node in nodes:
+        node.await_ready_line()
     port = nodes[0].doors["resp"].split(":")[1]
     said = shell(lab, application, {"10.0.0.1:7001": nodes[0].doors["client"], "-p 6380": f"-p {port}", **ON_LOOPBACK}, "PING\n")
     check(said.startswith("PONG\n"), f"redis-cli and kvctl status: {said}")

@@ -27,9 +27,12 @@ class Machines:
     def start(self, command):
         data, _, option, name, *flags = shlex.split(manual.with_names(command, self.names()))[1:]
         check_equal((data, option), ("--data", "--name"), f"the first flags of {command}")
-        node = self.nodes[name] = self.lab.prepare(name, *flags)
+        node = self.nodes[name] = self.nodes.get(name) or self.lab.prepare(name)
+        node.flags += flags
         node.launch()
-        eventually(lambda: node.is_live() and (node.is_ready() or "joined during a split" in node.http("/readyz")[1]), command)
+        awaits_init = "--shard" in flags and "--join" in flags
+        eventually(node.is_live, command)
+        eventually(lambda: awaits_init or node.is_ready() or "joined during a split" in node.http("/readyz")[1], command)
 
     def follow(self, heading):
         """Runs the commands of a section; those of kvctl go to a, unless they name a node."""
@@ -49,6 +52,7 @@ class Machines:
         return self.nodes.values()
 
     def start_cluster(self):
+        self.nodes = {name: self.lab.prepare(name) for name in "abcd"}
         a, b, c, d = self.follow("Start a cluster with shards")
         await_links(a, b)
         await_links(c, d)

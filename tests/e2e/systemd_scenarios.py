@@ -7,7 +7,7 @@ import shlex
 import shutil
 import subprocess
 
-from harness import BIN, ROOT, Node, check, check_equal, eventually, free_address, need_program
+from harness import BIN, ROOT, Node, check, check_equal, eventually, free_address, need_program, run_kvctl
 from manual import section
 from redis_tools_scenarios import cli
 from shards import equal_ranges, slots_text
@@ -65,15 +65,29 @@ def start_machine(lab, number, ports, join=None):
     nodes = [Instance(lab, root, shard) for shard in re.findall(r"kvd@(\w+)", printed)]
     for node in nodes:
         node.launch()
-    for node in nodes:
-        node.await_ready_line()
-    host, port = re.search(r"^kvctl -n (.*):(\d+) shard status$", printed, re.MULTILINE).groups()
-    check_equal(f"{host}:{ports[port]}", nodes[0].doors["client"], "the node that kvctl asks")
+    if not join:
+        await_ready(nodes)
+        host, port = re.search(r"^kvctl -n (.*):(\d+) shard status$", printed, re.MULTILINE).groups()
+        check_equal(f"{host}:{ports[port]}", nodes[0].doors["client"], "the node that kvctl asks")
     return nodes
 
 
+def await_ready(nodes):
+    for node in nodes:
+        node.await_ready_line()
+    return nodes
+
+
+def divide_slots(ports):
+    script = re.findall(r"```sh\n(.*?)```", section("One shard for each core"), re.DOTALL)[1]
+    stubs = f'shards={SHARDS} host=127.0.0.1; kvctl() {{ echo kvctl "$@"; }}\n'
+    for line in subprocess.run(["sh", "-ec", stubs + script], capture_output=True, text=True, check=True).stdout.splitlines():
+        done = run_kvctl(*re.sub(r"(?<=:)\d+", lambda port: ports[port[0]], line).split()[1:])
+        check_equal(done.returncode, 0, f"{line}: {done.stderr}")
+
+
 def scenario_one_shard_for_each_core(lab):
-    """the manual starts a shard for each core on two machines; a machine that has lost its disk rejoins"""
+    """the manual starts a shard for each core on one machine and on two; a machine that has lost its disk rejoins"""
     join = re.search(r"```toml\n(.*?)\n```", section("One shard for each core"), re.DOTALL)[1].replace("10.0.0.", "127.0.0.")
     ports, keys = {}, [f"key:{number}" for number in range(50)]
 
@@ -92,11 +106,19 @@ def scenario_one_shard_for_each_core(lab):
     check_equal([shard["slots"] for shard in shards], list(map(slots_text, equal_ranges(SHARDS))), "the slots")
     check_equal(replies(first[0], "INCR"), ["1"] * len(keys), "writes")
 
-    start_machine(lab, 2, ports, join)
-    for node in first:
-        node.kill()
-    shutil.rmtree(first[0].root)
-    rebuilt = start_machine(lab, 1, ports, join.replace("127.0.0.1:", "127.0.0.2:"))
+    def wipe(nodes):
+        for node in nodes:
+            node.kill()
+        shutil.rmtree(nodes[0].root)
+
+    wipe(first)
+    first, second = (start_machine(lab, number, ports, join) for number in (1, 2))
+    divide_slots(ports)
+    for node in await_ready(first + second):
+        await_healthy(node)
+    check_equal(replies(second[0], "INCR"), ["1"] * len(keys), "writes on two machines")
+    wipe(first)
+    rebuilt = await_ready(start_machine(lab, 1, ports, join))
     for node in rebuilt:
         await_healthy(node)
     check_equal(replies(rebuilt[0], "GET"), ["1"] * len(keys), "reads at the machine that has lost its disk")
