@@ -8,10 +8,12 @@ import shutil
 import tarfile
 import time
 
-from golden_directory import GOLDEN
+from feeds import Service
+from golden_directory import GOLDEN, MIRROR, RETENTION
 from harness import check, check_contains, check_equal, count_up, eventually
 from redis_contents import Door
 from rewrite_scenarios import rewrite
+from shards import ask
 
 
 def lines_of(export):
@@ -69,15 +71,31 @@ def scenario_kill_during_format_upgrade(lab):
     a.ok("verify")
 
 
+def unpacked(lab, archive):
+    folder = lab.path / archive.name
+    with tarfile.open(archive) as files:
+        files.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.2 of Debian 12 has no filters
+        files.extractall(folder)
+    return folder
+
+
+def scenario_earlier_cursors(lab):
+    """a reader of the feed and a mirror continue from the cursors of version 0.3.0"""
+    folder = unpacked(lab, GOLDEN / "cursors_0.3.0.tar.xz")
+    hub, edge = (lab.node(name, *RETENTION, data=folder / name) for name in ("hub", "edge"))
+    changes = ask(hub, "CRDT.CHANGES", (folder / "cursor").read_bytes())[1]
+    check_equal([change[:2] for change in changes], [[b"set", b"catalog:new"]], "the changes behind the cursor")
+    # Without its cursors the mirror would refuse to start, because both sides have keys.
+    with Service(lab, "-n", edge.doors["client"], "mirror", "--hub", hub.doors["client"], *MIRROR):
+        eventually(lambda: ask(edge, "GET", "catalog:new") and ask(hub, "GET", "shop:new"), "the mirror copies the missed writes")
+
+
 def scenario_earlier_directories(lab):
     """a data directory of every version since format 1 is opened, and everything in it is as it was"""
     archives = sorted(GOLDEN.glob("directory_*.tar.xz"))
     check(archives, f"there is none in {GOLDEN}")
     for archive in archives:
-        folder = lab.path / archive.name
-        with tarfile.open(archive) as files:
-            files.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.2 of Debian 12 has no filters
-            files.extractall(folder)
+        folder = unpacked(lab, archive)
         expected = lines_of((folder / "export.ndjson").read_text())
         check(len(expected) > 10, f"{archive.name} holds too little to show anything")
         node = lab.prepare("a", data=folder / "data")
@@ -89,6 +107,8 @@ def scenario_earlier_directories(lab):
         node.restart()
         check_equal(lines_of(node.ok("export")), expected, f"what {archive.name} holds in format 4")
         node.ok("verify")
+        if any("lock:id" in line for line in expected):
+            check_equal((len(node.status()["strong"]["rules"]), node.ok("incr", "lock:id")), (1, "3"), "the rule and a strong key")
         node.ok("set", "from now", "on")
         node.restart()
         check_equal(node.ok("get", "from now"), "on", "a new key in it")
