@@ -1,6 +1,6 @@
 # Starling: a replicated CRDT key-value store. `./dev` is the usual way in; presets are in CMakePresets.json.
 cmake_minimum_required(VERSION 3.25)
-project(starling VERSION 0.3.0 LANGUAGES CXX)
+project(starling VERSION 0.4.0 LANGUAGES CXX)
 
 # A project that takes this one by FetchContent or add_subdirectory gets the client library alone.
 if(PROJECT_IS_TOP_LEVEL)

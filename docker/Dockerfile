@@ -16,7 +16,7 @@ RUN --mount=type=cache,target=/root/.cache/ccache mkdir -p build && cmake -DSOUR
 RUN docker/make_root build /image && mkdir -p /data/starling
 
 FROM scratch
-ARG VERSION=0.3.0
+ARG VERSION=0.4.0
 LABEL org.opencontainers.image.title="Starling" \
       org.opencontainers.image.description="A node of Starling, a replicated key-value store whose values are CRDTs" \
       org.opencontainers.image.version="${VERSION}" \

@@ -248,7 +248,7 @@ TEST_CASE("help and version are no errors") {
   const auto version = parse({"--version"});
   REQUIRE_FALSE(version);
   CHECK(version.error().code == 0);
-  CHECK(version.error().text == "kvd 0.3.0\n");
+  CHECK(version.error().text == "kvd 0.4.0\n");
 }
 
 // The sample with each `#key = value` as a setting.
