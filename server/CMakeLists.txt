@@ -178,6 +178,8 @@ starling_library(starling_replica
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/snapshots/preload.cc
+    replica/fitness_monitor.cc
+    replica/master_choice.cc
     replica/readiness.cc
     replica/recovery.cc
     replica/replica.cc
@@ -210,6 +212,7 @@ starling_library(starling_replica
     replica/shards/shard_commands.cc
     replica/shards/shards.cc
     replica/shards/slot_map.cc
+    replica/shards/handover.cc
     replica/shards/split.cc
     replica/shards/sweep.cc
   DEPS starling_crdt starling_json starling_storage starling_strong starling_wire starling_text lib::boost_unordered lib::zstd)

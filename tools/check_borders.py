@@ -82,7 +82,7 @@ BORDERS = [
     ("storage/disk/", ["crdt/", "wire/file/", "storage/store.h", "storage/disk/"]),
     ("storage/rocksdb/", ["crdt/", "storage/"]),
     ("storage/", ["crdt/", "storage/"]),
-    ("wire/messages", ["crdt/", "wire/messages"]),
+    ("wire/messages", ["crdt/", "wire/messages", "wire/shard/fitness.h"]),
     ("wire/tls/", ["wire/text/", "wire/tls/"]),
     ("wire/file/", ["wire/file/"]),
     ("wire/resp/", ["wire/resp/"]),

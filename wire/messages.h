@@ -15,6 +15,7 @@
 #include "crdt/entry.h"
 #include "crdt/run.h"
 #include "crdt/version_vector.h"
+#include "wire/shard/fitness.h"
 
 namespace starling::wire {
 
@@ -156,6 +157,14 @@ struct Echo {
   friend bool operator==(const Echo&, const Echo&) = default;
 };
 
+// The sender's part in the choice of the node that gets clients (R14).
+struct Standing {
+  Fitness fitness = Fitness::not_serving;
+  std::uint64_t master = 0;           // the node that it names as Sentinel's master; 0: none
+  bool has_sentinel_clients = false;  // it or another member has been asked as a Sentinel
+  friend bool operator==(const Standing&, const Standing&) = default;
+};
+
 struct Heartbeat {
   VersionVector applied;
   VersionVector durable;
@@ -172,6 +181,7 @@ struct Heartbeat {
   std::uint64_t open_write_us = 0;      // age of the oldest command that may still write; 0: none
   KeyRows key_rows = KeyRows::off;
   ShardTag shard{};
+  std::optional<Standing> standing{};  // empty before 0.4.0
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 
@@ -279,6 +289,7 @@ struct Strong {
 // A message of a guest link, encoded (server/replica/shards/guest_messages.h).
 struct Guest {
   std::string bytes;
+  std::optional<Fitness> fitness{};  // of the sender; empty before 0.4.0
   friend bool operator==(const Guest&, const Guest&) = default;
 };
 

@@ -48,6 +48,8 @@ struct PeerMessage {
     usage @20 :Usage;
     # Only between nodes of feature level 5.
   }
+
+  guestFitness @21 :UInt8;  # of the sender of a `guest`, as in Heartbeat
 }
 
 struct Origin {
@@ -162,6 +164,9 @@ struct Heartbeat {
   openWriteUs @14 :UInt64;  # the age of the oldest command that may still write; 0: none runs
   keyRows @15 :UInt8;  # as in Hello
   shard @16 :ShardTag;
+  fitness @17 :UInt8;  # wire/shard/fitness.h; 0: the sender tells none of these three fields
+  master @18 :UInt64;  # the node that the sender names as Sentinel's master; 0: none
+  hasSentinelClients @19 :Bool;  # a member has been asked as a Sentinel
 }
 
 struct MemberFacts {

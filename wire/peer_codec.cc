@@ -236,6 +236,11 @@ struct PeerEncoder {
       out.setHeardUs(beat.echo.heard_us);
       out.setHeldUs(beat.echo.held_us);
       out.setOpenWriteUs(beat.open_write_us);
+      if (beat.standing) {
+        out.setFitness(std::to_underlying(beat.standing->fitness));
+        out.setMaster(beat.standing->master);
+        out.setHasSentinelClients(beat.standing->has_sentinel_clients);
+      }
       if (!beat.clocks.empty()) {
         put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
       }
@@ -362,8 +367,10 @@ struct PeerEncoder {
   }
 
   std::string operator()(const Guest& guest) const {
-    return build_frame<Root>(words_of(guest.bytes),
-                             [&](auto root) { root.setGuest(as_data(guest.bytes)); });
+    return build_frame<Root>(words_of(guest.bytes), [&](auto root) {
+      root.setGuest(as_data(guest.bytes));
+      root.setGuestFitness(guest.fitness ? std::to_underlying(*guest.fitness) : 0);
+    });
   }
 
   std::string operator()(const Usage& usage) const {
@@ -434,7 +441,7 @@ class PeerDecoder {
       case schema::PeerMessage::STRONG:
         return Strong{checker_.bytes(in.getStrong())};
       case schema::PeerMessage::GUEST:
-        return Guest{checker_.bytes(in.getGuest())};
+        return Guest{checker_.bytes(in.getGuest()), fitness_of(in.getGuestFitness())};
       case schema::PeerMessage::USAGE:
         return usage(in.getUsage());
     }
@@ -538,6 +545,12 @@ class PeerDecoder {
             in.getReceivedBytes(), in.getCreditBytes(), in.getMessageBytes()};
   }
 
+  // A number of a later version counts as the worst.
+  static std::optional<Fitness> fitness_of(std::uint8_t number) {
+    return number == 0 ? std::nullopt
+                       : std::optional(std::min(Fitness{number}, Fitness::not_serving));
+  }
+
   Heartbeat heartbeat(schema::Heartbeat::Reader in) {
     Heartbeat out;
     out.applied = checker_.vector(in.getApplied());
@@ -555,6 +568,9 @@ class PeerDecoder {
     out.echo = {in.getSentUs(), in.getHeardUs(), in.getHeldUs()};
     out.linked = nodes(in.getLinked());
     out.open_write_us = in.getOpenWriteUs();
+    if (const auto fitness = fitness_of(in.getFitness())) {
+      out.standing = {*fitness, in.getMaster(), in.getHasSentinelClients()};
+    }
     return out;
   }
 

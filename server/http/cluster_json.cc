@@ -35,6 +35,7 @@ void write_route(JsonWriter& json, const shard::Route& route, const NodeStatus& 
     json.key("node").value(std::to_string(member.node));
     json.key("address").value(member.peer_address);
     json.key("ready").value(member.is_ready);
+    json.key("fitness").value(name_of(member.fitness));
     if (const auto report = status.reports.find(member.node); report != status.reports.end()) {
       write_report(json, report->second);
     }
@@ -66,6 +67,7 @@ void write_peers(JsonWriter& json, const NodeStatus& status) {
     peer.heard ? json.value(peer.heard->clock_skew_ms) : json.null();
     json.key("ready");
     peer.connected ? json.value(peer.ready) : json.null();
+    json.key("fitness").value(name_of(peer.fitness));
     json.key("lag_seconds");
     lags.contains(peer.node) ? json.value(lags.at(peer.node)) : json.null();
     json.key("round_trip_us");

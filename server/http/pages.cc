@@ -419,7 +419,8 @@ Page readyz(const Answer& answer) {
 
 Page readyz_for_reads(const Answer& answer) {
   const NodeStatus* const status = answer.snapshot.get();
-  if (status != nullptr && status->view.serves_reads && !status->stopping && answer.age <= silent) {
+  if (status != nullptr && status->view.ready_for_reads && !status->stopping &&
+      answer.age <= silent) {
     return {.body = "ready for reads\n"};
   }
   return readyz(answer);
@@ -448,6 +449,7 @@ Page health(const Facts& facts) {
     json.key("name").value(snapshot->name);
     json.key("cluster").value(snapshot->cluster);
     json.key("node").value(std::to_string(snapshot->view.node));
+    json.key("fitness").value(name_of(snapshot->view.fitness));
     write_problems(json, snapshot->view);
     write_load(json, facts);
     write_peers(json, *snapshot);

@@ -396,7 +396,7 @@ void RespListener::sweep() {
   run_batch();
   bury();
   server_.cluster_watch().look();
-  server_.sentinel().announce_change();
+  server_.sentinel().sweep();
   for (RespConnection* connection : all()) {
     connection->sweep();  // a removed connection stays in the graveyard
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/node/node.h"
+#include "server/replica/fitness_monitor.h"
 #include "server/runtime/service_manager.h"
 
 namespace starling {
@@ -30,7 +31,8 @@ void Startup::resume() {
   if (!std::exchange(accepts_clients_, true)) {
     listeners_.accept_clients();
   }
-  if (ready_ && node_.view().ready) {  // never true for a node that stops
+  // Never true for a node that stops.
+  if (ready_ && !node_.core->fitness().is_probing(node_.events.loop.now()) && node_.view().ready) {
     std::exchange(ready_, nullptr)(node_.ready_line);
     tell_service_manager("READY=1");
   }

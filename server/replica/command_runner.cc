@@ -184,7 +184,7 @@ Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, Now now
   if (auto problem = readiness_.cannot_serve()) {
     return refuse(std::move(*problem));
   }
-  if (!is_unlocked(asked)) {
+  if (!is_unlocked(asked) || handover_.holds_requests(now)) {
     return Replica::ExecStatus::wait;
   }
   const Replica::ExecOptions demand = demand_of(asked);
@@ -291,6 +291,9 @@ Replica::Outcome CommandRunner::run(const Replica::CommandFn& work,
   }
   if (auto problem = demand.is_internal ? std::nullopt : readiness_.cannot_serve()) {
     return refused(std::move(*problem));
+  }
+  if (handover_.holds_requests(now) && demand.keys == Replica::Keys::ordinary) [[unlikely]] {
+    return {Replica::ExecStatus::wait, std::nullopt};
   }
   if (auto problem =
           demand.writes ? readiness_.cannot_write(demand.payload, demand.frees) : std::nullopt) {

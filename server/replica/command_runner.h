@@ -13,6 +13,7 @@
 #include "server/replica/pending_effects.h"
 #include "server/replica/readiness.h"
 #include "server/replica/replica.h"
+#include "server/replica/shards/handover.h"
 #include "server/replica/state_machine/group.h"
 #include "server/replica/strong/batches.h"
 
@@ -25,11 +26,12 @@ namespace starling::replica {
 class CommandRunner {
  public:
   CommandRunner(Group& group, Batches& batches, const Readiness& readiness,
-                const KeyEvictor& evictor, CheckpointScheduler& checkpoints,
-                PendingEffects& pending)
+                const Handover& handover, const KeyEvictor& evictor,
+                CheckpointScheduler& checkpoints, PendingEffects& pending)
       : group_(group),
         batches_(batches),
         readiness_(readiness),
+        handover_(handover),
         evictor_(evictor),
         checkpoints_(checkpoints),
         pending_(pending) {}
@@ -41,7 +43,8 @@ class CommandRunner {
                                                    const Replica::ExecOptions& demand, Now now,
                                                    Yielder& turns);
   // Runs a request of the native protocol. `done`: it is answered. `wait`: a long command has
-  // locked one of its keys, or memory is full. `elsewhere`: it has strong keys.
+  // locked one of its keys, memory is full, or its slots are being handed over. `elsewhere`: it has
+  // strong keys.
   [[nodiscard]] Replica::ExecStatus execute(const ClientRequest& request, Now now);
   // The same at the leader. nullopt: it has to wait.
   [[nodiscard]] std::optional<strong::Answer> execute_in_batch(const wire::Request& request,
@@ -70,6 +73,7 @@ class CommandRunner {
   Group& group_;
   Batches& batches_;
   const Readiness& readiness_;
+  const Handover& handover_;
   const KeyEvictor& evictor_;
   CheckpointScheduler& checkpoints_;
   PendingEffects& pending_;

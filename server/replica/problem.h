@@ -32,6 +32,8 @@ struct Problem {
     shards_differ,
     data_full,
     bounds_differ,
+    behind,
+    disk_stalled,
   };
 
   Code code = Code::expelled;
@@ -61,8 +63,10 @@ struct Problem {
                              "shard_unreachable",
                              "shards_differ",
                              "data_full",
-                             "bounds_differ"};
-  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::bounds_differ) + 1);
+                             "bounds_differ",
+                             "behind",
+                             "disk_stalled"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::disk_stalled) + 1);
   return names[static_cast<std::size_t>(code)];
 }
 

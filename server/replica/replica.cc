@@ -26,6 +26,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       pending_(*group_),
       readiness_(*group_, replicator_, pending_),
       checkpoints_(store_, *group_, replicator_, config_, pending_),
+      fitness_(store_, config_, *group_, replicator_, readiness_, checkpoints_, now),
       truncation_(store_, *group_, replicator_, config_, checkpoints_, now),
       snapshot_queue_(*group_, checkpoints_),
       pages_(store_, *group_, snapshot_queue_, pending_),
@@ -44,11 +45,11 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       consensus_(store_, *group_, replicator_, strong_links_, pending_, config_.random_seed),
       batches_(*group_, consensus_, strong_links_, pending_),
       evictor_(config_, *group_, replicator_, readiness_, pending_),
-      runner_(*group_, batches_, readiness_, evictor_, checkpoints_, pending_),
+      runner_(*group_, batches_, readiness_, handover_, evictor_, checkpoints_, pending_),
       waiting_(config_.most_waiting()),
       strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
                runner_, expiry_, removals_}),
-      shards_(store_, config_, *group_, replicator_, readiness_, pending_) {
+      shards_(store_, config_, *group_, replicator_, readiness_, fitness_, handover_, pending_) {
   group_->be_alone(is_alone());
   group_->set_feature_rules(*replicator_.new_feature_rules());
   // Deadlines that S has written mean nothing without its clock, even if no rule is left.
@@ -128,6 +129,8 @@ Effects Replica::Impl::end_tick(Now now) {
   if (readiness_.joined()) {
     group_->disk_format().note_joined();
   }
+  fitness_.update(effects, now);
+  replicator_.set_standing(standing(now));
   for (const DigestRound& round : digests_.take_finished(now)) {
     pending_.reply(round.client, round.client_request, {wire::Result(status(now, &round))});
   }
@@ -152,6 +155,12 @@ Effects Replica::Impl::end_tick(Now now) {
   pages_.unpin_idle(now);
   effects.wake_at_us = std::min(pending_.wake_at_us(), replicator_.next_due_us());
   return effects;
+}
+
+wire::Standing Replica::Impl::standing(Now now) {
+  const auto& leader = strong_.forwarder().leader();
+  return master_choice_.update(leader && group_->strong().rules() != nullptr ? leader->node : 0,
+                               now);
 }
 
 // Works in small steps, because clients wait for each. The next checkpoint waits for the end. So a
@@ -402,6 +411,10 @@ CallQueue& Replica::strong_calls() { return impl_->strong().calls(); }
 Batches& Replica::batches() { return impl_->batches(); }
 const ShardState& Replica::shard_state() const { return impl_->group().shard(); }
 Shards& Replica::shards() { return impl_->shards(); }
+const FitnessMonitor& Replica::fitness() const { return impl_->fitness(); }
+MasterChoice& Replica::master_choice() { return impl_->master_choice(); }
+wire::Standing Replica::standing(Now now) { return impl_->standing(now); }
+bool Replica::has_room_to_grow() const { return impl_->group().has_room_to_grow(0); }
 bool Replica::is_data_full() const { return impl_->evictor().is_full(); }
 std::uint64_t Replica::rank(const ObjectKey& key) const { return impl_->rank(key); }
 std::uint64_t Replica::live_members() const { return impl_->live_members(); }

@@ -49,7 +49,8 @@ struct DataView {
 // Figures for health, status and metrics.
 struct View {
   bool ready = false;
-  bool serves_reads = false;  // also with a disk that takes no writes
+  bool ready_for_reads = false;  // also with a disk that takes no writes
+  Fitness fitness = Fitness::not_serving;
   std::vector<Problem> not_ready;
   std::vector<Problem> degraded;
   bool has_damaged_data = false;
@@ -111,7 +112,9 @@ class RedisCommands;
 class Batches;
 class CallQueue;
 class Feed;
+class FitnessMonitor;
 class Forwarder;
+class MasterChoice;
 class Shards;
 class ShardState;
 class StrongState;
@@ -211,6 +214,12 @@ class Replica {
   [[nodiscard]] Batches& batches();
   [[nodiscard]] const ShardState& shard_state() const;
   [[nodiscard]] Shards& shards();
+  [[nodiscard]] const FitnessMonitor& fitness() const;
+  [[nodiscard]] MasterChoice& master_choice();
+  // The fitness of this node, and the master that it names now.
+  [[nodiscard]] wire::Standing standing(Now now);
+  // False if commands that add data are refused, because the disk is nearly full.
+  [[nodiscard]] bool has_room_to_grow() const;
   // True if commands that add data must be refused, because of --max-data.
   [[nodiscard]] bool is_data_full() const;
   // Null unless the eviction policy ranks keys by their use.

@@ -15,8 +15,10 @@
 #include "server/replica/checkpoint_scheduler.h"
 #include "server/replica/command_runner.h"
 #include "server/replica/feed.h"
+#include "server/replica/fitness_monitor.h"
 #include "server/replica/key_evictor.h"
 #include "server/replica/log_truncation.h"
+#include "server/replica/master_choice.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/readiness.h"
 #include "server/replica/recovery.h"
@@ -88,6 +90,9 @@ class Replica::Impl {
   [[nodiscard]] StrongKeys& strong() { return strong_; }
   [[nodiscard]] Feed& feed() { return feed_; }
   [[nodiscard]] Shards& shards() { return shards_; }
+  [[nodiscard]] const FitnessMonitor& fitness() const { return fitness_; }
+  [[nodiscard]] MasterChoice& master_choice() { return master_choice_; }
+  wire::Standing standing(Now now);
   [[nodiscard]] const KeyEvictor& evictor() const { return evictor_; }
   [[nodiscard]] Batches& batches() { return batches_; }
   [[nodiscard]] std::uint64_t node() const { return node_; }
@@ -151,6 +156,7 @@ class Replica::Impl {
   void on(LogSynced input, Now now) {
     group_->synced(input.position);
     consensus_.synced(input.position);
+    fitness_.synced(input.position);
     traced_writes_.synced(input.position, now);
   }
   void on(const CheckpointDone& done, Now now);
@@ -183,6 +189,7 @@ class Replica::Impl {
   void note_state_transfer(View& view) const;
   void note_storage(View& view) const;
   void note_peers(View& view) const;
+  void note_fitness(View& view, Now now) const;
   void note_shard(View& view) const;
   void note_stalls(View& view) const;
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
@@ -197,6 +204,9 @@ class Replica::Impl {
   PendingEffects pending_;
   Readiness readiness_;
   CheckpointScheduler checkpoints_;
+  FitnessMonitor fitness_;
+  MasterChoice master_choice_{config_, *group_, replicator_, fitness_};
+  Handover handover_{*group_, replicator_, fitness_};
   LogTruncation truncation_;
   Feed feed_{store_, *group_, replicator_, ends_, truncation_};
   SnapshotQueue snapshot_queue_;

@@ -96,14 +96,15 @@ void Replica::Impl::retry_waiting(Now now) {
     WaitingRequests::Waiting waiting = waiting_.take();
     const bool seen = waiting.request.request.token.leq(group_->applied());
     if (now.monotonic_us >= waiting.until_us) {
-      const wire::Error no_memory{wire::ErrorCode::busy,
-                                  "memory is full of writes that are not yet on disk, or a command "
-                                  "that takes long holds the key; retry later"};
+      const wire::Error no_memory{
+          wire::ErrorCode::busy,
+          "memory is full of writes that are not yet on disk, a command that "
+          "takes long holds the key, or a split moves it; retry later"};
       const wire::Error behind{
           wire::ErrorCode::behind,
           "this node did not catch up with what this session has seen in time"};
       pending_.refuse(waiting.request, seen ? no_memory : behind);
-    } else if (seen && !group_->full() && !tick_full() &&
+    } else if (seen && !group_->full() && !tick_full() && !handover_.holds_requests(now) &&
                runner_.is_unlocked(waiting.request.request)) {
       serve(std::move(waiting.request), now);
     } else {

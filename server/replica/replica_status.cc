@@ -109,6 +109,7 @@ std::string version_text(const VersionVector& v) {
 void write_readiness(JsonWriter& json, const View& view, const DigestRound* round) {
   json.key("ready").value(view.ready);
   json.key("ready_for_writes").value(view.ready && view.not_ready.empty());  // as /readyz
+  json.key("fitness").value(name_of(view.fitness));
   json.key("reasons").begin_array();
   for (const Problem& problem : view.problems()) {
     json.value(problem.text);
@@ -179,6 +180,7 @@ void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* memb
   json.key("peer").value(peer.address);
   json.key("client").value(member != nullptr ? member->client_address : "");
   json.key("state").value(peer.cut ? "cut" : peer.connected ? "up" : "down");
+  json.key("fitness").value(name_of(peer.fitness));
   json.key("breaker").value(name(peer.breaker));
   json.key("behind_ops").value(peer.behind_ops);
   json.key("ahead_ops").value(peer.ahead_ops);
@@ -256,11 +258,13 @@ std::optional<std::uint64_t> Replica::Impl::key_estimate(std::uint8_t db) {
 
 View Replica::Impl::view(Now now) const {
   View view = figures(now);
-  view.serves_reads = !readiness_.cannot_serve() && !view.has_damaged_data;
-  view.ready = view.serves_reads && !checkpoints_.started_full() && checkpoints_.failure().empty();
+  view.ready_for_reads = view.fitness != Fitness::not_serving;
+  view.ready =
+      view.ready_for_reads && !checkpoints_.started_full() && checkpoints_.failure().empty();
   note_membership(view);
   note_state_transfer(view);
   note_storage(view);
+  note_fitness(view, now);
   for (const std::string& conflict : replicator_.conflicts(now)) {
     view.degraded.push_back({Problem::Code::member_refused, conflict, conflict});
   }
@@ -290,6 +294,7 @@ View Replica::Impl::view(Now now) const {
 View Replica::Impl::figures(Now now) const {
   View view;
   view.node = node_;
+  view.fitness = fitness_.own(now);
   view.origin = group_->self();
   view.applied = group_->applied();
   view.durable = group_->durable();
@@ -331,6 +336,9 @@ View Replica::Impl::figures(Now now) const {
   view.backup_age_ms = last_backup_.age_ms(now);
   view.peers = replicator_.views(now);
   for (PeerView& peer : view.peers) {
+    if (const Link* link = replicator_.link_to(peer.node)) {
+      peer.fitness = fitness_.of(*link, now);
+    }
     const VersionVector& durable = replicator_.durable_at(peer.node);
     peer.log_bytes = truncation_.bytes_kept_for(durable);
     peer.below_log = !replicator_.floor().leq(durable);
@@ -411,6 +419,26 @@ void Replica::Impl::note_storage(View& view) const {
   }
 }
 
+// A node that is only slow stays ready unless clients have a fit one to go to (R14.3).
+void Replica::Impl::note_fitness(View& view, Now now) const {
+  if (view.fitness == Fitness::fit || view.fitness == Fitness::not_serving) {
+    return;
+  }
+  const bool is_probing = fitness_.is_probing(now);
+  const bool sends_away = is_probing || fitness_.hears_fit_member(now);
+  std::vector<Problem>& problems = sends_away ? view.not_ready : view.degraded;
+  view.ready_for_reads = fitness_.has_caught_up() || !sends_away;
+  if (is_probing) {
+    problems.push_back({Problem::Code::behind, "asking the other members for missed writes"});
+  } else if (const Link* ahead = fitness_.member_ahead(now)) {
+    problems.push_back({Problem::Code::behind, "catching up with the writes of " + ahead->name});
+  }
+  if (fitness_.is_disk_stalled(now)) {
+    problems.push_back({Problem::Code::disk_stalled,
+                        "the disk has not finished a write for 5 s: check the disk and its load"});
+  }
+}
+
 void Replica::Impl::note_peers(View& view) const {
   // Do not advise the operator of a refused node to forget the other members.
   const bool is_refused = !replicator_.refused_for_good().empty();
@@ -465,8 +493,6 @@ void Replica::Impl::note_shard(View& view) const {
   if (!view.shard) {
     return;
   }
-  view.serves_reads = view.serves_reads && !view.shard->claim.slots.empty();
-  view.ready = view.ready && view.serves_reads;
   for (const Problem& problem : view.shard->problems) {
     (problem.code == Problem::Code::no_slots ? view.not_ready : view.degraded).push_back(problem);
   }

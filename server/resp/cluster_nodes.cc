@@ -48,7 +48,7 @@ std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
   std::vector<shard::Member> members = route.members;
   std::ranges::sort(members, std::less<>(), [&](const shard::Member& one) {
     const auto near = static_cast<int>(shared_parts(split_address(one.resp_address).host, client));
-    return std::tuple(!one.is_ready, -near, std::string_view(one.name), one.node);
+    return std::tuple(!one.is_ready, one.fitness, -near, std::string_view(one.name), one.node);
   });
   std::vector<ClusterNode> nodes;
   for (const shard::Member& member : members) {
@@ -75,17 +75,35 @@ std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
   return nodes;
 }
 
+std::vector<shard::Member> members_of(const replica::View& view, Server& server) {
+  shard::Route route;
+  route.members.push_back({view.node, server.backend().facts().name, "", "",
+                           server.options().member_address, true, view.fitness});
+  for (const replica::PeerView& peer : view.peers) {
+    route.members.push_back({peer.node, peer.name, "", "", peer.resp_address,
+                             !peer.resp_address.empty(), peer.fitness});
+  }
+  route.keep_fittest_ready();
+  std::ranges::sort(route.members, {}, &shard::Member::name);
+  return std::move(route.members);
+}
+
+bool waits_for_members(const Call& call, bool has_other_reason) {
+  Backend& backend = call.server.backend();
+  const replica::Now now = backend.now();
+  const std::uint64_t end_us = call.session.request().arrived_us() + 2 * replica::second_us;
+  const bool waits = (has_other_reason || backend.replica().fitness().is_probing(now)) &&
+                     call.tx == nullptr && now.monotonic_us < end_us;
+  if (waits) {
+    backend.wake_by(end_us);
+    call.session.block(BlockReason::node_busy);
+  }
+  return waits;
+}
+
 std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session) {
   Backend& backend = server.backend();
-  const replica::View view = backend.replica().view(backend.now());
-  shard::Route route{
-      {}, {{view.node, backend.facts().name, "", "", server.options().member_address, view.ready}}};
-  for (const replica::PeerView& peer : view.peers) {
-    if (peer.connected && peer.ready) {
-      route.members.push_back({peer.node, peer.name, "", "", peer.resp_address, true});
-    }
-  }
-  return nodes_of(route, server, session);
+  return nodes_of({{}, members_of(backend.replica().view(backend.now()), server)}, server, session);
 }
 
 std::vector<ClusterShard> cluster_shards(Server& server, const Session& session) {

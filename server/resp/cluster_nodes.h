@@ -1,5 +1,6 @@
-// The nodes as clients for Redis Cluster see them. In each shard the nearest member is the master,
-// and all others are replicas. A cluster without shards is one shard with all slots.
+// The nodes as clients for Redis Cluster see them. In each shard the nearest of the fittest
+// members is the master, and the others of them are replicas. A cluster without shards is one shard
+// with all slots.
 //
 // Several clients never go from a dead master to a replica. They would go on if the other nodes
 // were masters of a slot each, but that answer costs more than it gains:
@@ -15,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "server/resp/call.h"
 #include "wire/shard/routes.h"
 
 namespace starling::resp {
@@ -27,7 +29,7 @@ struct ClusterNode {
   std::string host;
   std::uint16_t port = 0;
   bool is_asked = false;  // the node that answers
-  bool is_ready = false;
+  bool is_ready = false;  // as in shard::Member
 };
 
 struct ClusterShard {
@@ -35,7 +37,13 @@ struct ClusterShard {
   std::vector<ClusterNode> nodes;  // never empty; the first one is the master
 };
 
-// The members that serve clients and that this node is connected to. The first one is the nearest
+// This node and the other members of its shard, by name. The fittest ones are ready.
+[[nodiscard]] std::vector<shard::Member> members_of(const replica::View& view, Server& server);
+// Blocks a command that names nodes, for two seconds at most, while this node probes the other
+// members (R14.1) or `has_other_reason`.
+[[nodiscard]] bool waits_for_members(const Call& call, bool has_other_reason);
+
+// The ready members, and this node. The first one is the nearest
 // to the client: it shares the most leading parts of its address with the client. Of equally near
 // nodes the one with the least name comes first. So connected nodes give a client the same master.
 // Nodes that share an address, as behind a proxy, are named once. Never empty.

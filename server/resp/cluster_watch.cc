@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/replica/shards/shards.h"
+#include "server/resp/cluster_nodes.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
 
@@ -64,9 +65,9 @@ void ClusterWatch::look() {
 void ClusterWatch::look_at_members() {
   Backend& backend = server_.backend();
   std::vector<std::uint64_t> members;
-  for (const replica::PeerView& peer : backend.replica().view(backend.now()).peers) {
-    if (peer.connected && peer.ready) {
-      members.push_back(peer.node);
+  for (const shard::Member& member : members_of(backend.replica().view(backend.now()), server_)) {
+    if (member.is_ready) {
+      members.push_back(member.node);
     }
   }
   if (members != members_) {

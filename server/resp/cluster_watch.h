@@ -19,7 +19,7 @@ class ClusterWatch {
   // Notices members that have come or gone, and changed users and functions. Called once a second,
   // and by READONLY.
   void look();
-  // How often the connected members have changed. Always 0 unless the node answers as a cluster.
+  // How often the ready members have changed. Always 0 unless the node answers as a cluster.
   [[nodiscard]] std::uint64_t member_changes() const { return member_changes_; }
 
  private:
@@ -29,7 +29,7 @@ class ClusterWatch {
   Server& server_;
   std::uint64_t shard_revision_ = 0;
   std::optional<std::uint64_t> digested_writes_;  // WatchedKeys::internal_writes
-  std::vector<std::uint64_t> members_;            // that are connected and serve clients
+  std::vector<std::uint64_t> members_;            // that are ready
   std::uint64_t member_changes_ = 0;
 };
 

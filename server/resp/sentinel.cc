@@ -1,90 +1,148 @@
 #include "server/resp/sentinel.h"
 
 #include <algorithm>
-#include <tuple>
 #include <utility>
 
+#include "server/replica/master_choice.h"
 #include "server/resp/cluster_nodes.h"
-#include "server/resp/server.h"
+#include "server/resp/session/session.h"
 
 namespace starling::resp {
 namespace {
 
-SentinelView sentinel_view(Server& server) {
-  replica::Replica& replica = server.backend().replica();
-  const replica::View view = replica.view(server.backend().now());
-  SentinelView found;
-  const auto add = [&](std::uint64_t node, const std::string& name, const std::string& address) {
-    if (const auto [host, port] = split_address(address); port != 0) {
-      found.nodes.push_back({node, name, std::string(host), port});
-    }
-  };
-  if (view.serves_reads) {
-    add(view.node, replica.node_name(view.node), server.options().member_address);
-  }
-  for (const replica::PeerView& peer : view.peers) {
-    if (peer.connected && peer.ready) {
-      add(peer.node, peer.name, peer.resp_address);
-    }
-  }
-  std::ranges::sort(found.nodes, {},
-                    [](const SentinelNode& one) { return std::tie(one.name, one.node); });
-  const bool has_strong_keys = view.strong && !view.strong->rules.empty();
-  if (found.nodes.empty() || (has_strong_keys && view.strong->leader.empty())) {
-    return found;
-  }
-  // A leader without a RESP listener is reached through any other node.
-  const auto leader = has_strong_keys
-                          ? std::ranges::find(found.nodes, view.strong->leader, &SentinelNode::name)
-                          : found.nodes.end();
-  found.master = leader != found.nodes.end() ? *leader : found.nodes.front();
-  return found;
+std::string words_of(const SentinelNode& node) {
+  return " " + node.host + " " + std::to_string(node.port);
+}
+
+bool has_same_address(const SentinelNode& one, const SentinelNode& other) {
+  return one.host == other.host && one.port == other.port;
 }
 
 }  // namespace
 
-SentinelView Sentinel::look() {
-  SentinelView view = sentinel_view(server_);
-  const bool had_master = std::exchange(has_master_, view.master.has_value());
-  if (const auto& master = view.master) {
-    const bool has_changed =
-        master_ && std::tie(master_->host, master_->port) != std::tie(master->host, master->port);
-    if (has_changed) {
-      previous_ = master_;
+SentinelView Sentinel::view() {
+  replica::Replica& replica = server_.backend().replica();
+  const replica::Now now = server_.backend().now();
+  const wire::Standing standing = replica.standing(now);
+  const replica::View figures = replica.view(now);
+  const bool lacks_leader =
+      figures.strong && !figures.strong->rules.empty() && figures.strong->leader.empty();
+  SentinelView view;
+  for (const shard::Member& member : members_of(figures, server_)) {
+    const auto [host, port] = split_address(member.resp_address);
+    const SentinelNode node{member.node, std::string(host), port};
+    if (port == 0 || member.fitness == Fitness::not_serving) {
+      continue;
     }
-    if (has_changed || !had_master) {
-      unsettled_us_ = server_.backend().now().monotonic_us;
+    if (member.node == standing.master && !lacks_leader) {
+      view.master = node;
+    } else if (member.fitness == Fitness::fit) {
+      view.replicas.push_back(node);
     }
-    master_ = master;
+    if (member.node != figures.node && member.fitness != Fitness::silent) {
+      view.sentinels.push_back(node);
+    }
+  }
+  view.is_isolated =
+      figures.peers.size() > 1 && std::ranges::none_of(figures.peers, [](const auto& peer) {
+        return peer.fitness < Fitness::silent;
+      });
+  if (!view.master) {
+    is_settled_ = false;
+  } else if (!master_ || !has_same_address(*master_, *view.master)) {
+    is_settled_ = false;
+    previous_ = std::exchange(master_, view.master);
   }
   return view;
 }
 
-SentinelView Sentinel::ask() {
-  is_asked_ = true;
-  return look();
+// Without such clients every node is a master, because that is what other programs look for.
+std::optional<SentinelNode> Sentinel::followed_master() {
+  replica::Replica& replica = server_.backend().replica();
+  const wire::Standing standing = replica.standing(server_.backend().now());
+  const bool follows = standing.has_sentinel_clients && standing.master != replica.node() &&
+                       !replica.master_choice().is_named_by_member() &&
+                       server_.shard().served() == nullptr;
+  return follows ? view().master : std::nullopt;
+}
+
+void Sentinel::sweep() {
+  if (server_.shard().served() == nullptr) {
+    const SentinelView now = view();
+    announce(now);
+    dismiss_clients(now);
+  }
 }
 
 // Clients that have lost the master get a second to find the new one by themselves. ioredis stops
 // reconnecting for good if the message arrives while it asks for the master.
-// An application without Sentinel may subscribe to the pattern *, and expects no such message.
-void Sentinel::announce_change() {
-  constexpr std::string_view channel = "+switch-master";
-  const std::optional<SentinelNode> master = look().master;
-  if (!master || !previous_ ||
-      server_.backend().now().monotonic_us < unsettled_us_ + replica::second_us) {
+// An isolated node announces nothing: Jedis would leave the healthy master for it.
+void Sentinel::announce(const SentinelView& view) {
+  if (!view.master || !std::exchange(is_settled_, true) || view.is_isolated) {
     return;
   }
-  const auto words = [](const SentinelNode& one) {
-    return " " + one.host + " " + std::to_string(one.port);
-  };
-  if (is_asked_ || server_.pubsub().listeners(Space::channel, channel) > 0) {
-    (void)server_.pubsub().notify(
-        Space::channel, channel,
-        server_.options().cluster_name + words(*previous_) + words(*master));
-    server_.backend().want_tick(0);
+  const std::string& name = server_.options().cluster_name;
+  if (const auto previous = std::exchange(previous_, std::nullopt)) {
+    if (std::ranges::count(view.replicas, *previous) == 0) {
+      publish("+sdown", "master " + name + words_of(*previous));
+    }
+    publish("+switch-master", name + words_of(*previous) + words_of(*view.master));
+    std::erase(replicas_, *view.master);
   }
-  previous_.reset();
+  const auto publish_missing = [&](std::string_view channel, const auto& of, const auto& in) {
+    for (const SentinelNode& node : of) {
+      if (std::ranges::count(in, node) == 0) {
+        publish(channel, "slave " + node.host + ":" + std::to_string(node.port) + words_of(node) +
+                             " @ " + name + words_of(*view.master));
+      }
+    }
+  };
+  publish_missing("+sdown", replicas_, view.replicas);
+  publish_missing("+slave", view.replicas, replicas_);
+  replicas_ = view.replicas;
+}
+
+// An application without Sentinel may subscribe to the pattern *, and expects no such message.
+void Sentinel::publish(std::string_view channel, const std::string& message) {
+  Backend& backend = server_.backend();
+  if (backend.replica().standing(backend.now()).has_sentinel_clients ||
+      server_.pubsub().listeners(Space::channel, channel) > 0) {
+    (void)server_.pubsub().notify(Space::channel, channel, message);
+    backend.want_tick(0);
+  }
+}
+
+// Most clients ask for the master only when they connect. So a node that cannot store disconnects
+// its clients once, as Redis Sentinel does with a master that it demotes.
+// node-redis listens to one Sentinel only, and moves to the next one if that connection ends. It
+// must not listen to the master, which cannot report that it hangs.
+void Sentinel::dismiss_clients(const SentinelView& view) {
+  Backend& backend = server_.backend();
+  const wire::Standing standing = backend.replica().standing(backend.now());
+  if (!standing.has_sentinel_clients || !view.master || server_.sessions().empty()) {
+    return;
+  }
+  const bool is_master = view.master->node == backend.replica().node();
+  if (is_master || standing.fitness != Fitness::cannot_store) {
+    last_dismissed_.reset();
+  } else if (!last_dismissed_) {
+    last_dismissed_ = server_.sessions().rbegin()->first;
+  }
+  const bool has_witness = is_master && std::ranges::any_of(view.replicas, [&](const auto& one) {
+                             return !has_same_address(one, *view.master);
+                           });
+  for (const auto& [id, session] : server_.sessions()) {
+    const Subscriptions& subscriptions = session->subscriptions();
+    const bool is_dismissed = subscriptions.any()
+                                  ? has_witness && subscriptions.patterns().contains("[-+]odown")
+                                  : id <= last_dismissed_.value_or(0);
+    // A request that may have taken effect keeps its connection until it is answered.
+    if (is_dismissed && session->proxy() == nullptr && !session->runs_long_command() &&
+        session->blocked().reason() != BlockReason::leader) {
+      session->close();
+      session->schedule_flush();
+    }
+  }
 }
 
 }  // namespace starling::resp

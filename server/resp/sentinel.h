@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace starling::resp {
@@ -13,37 +14,44 @@ class Server;
 
 struct SentinelNode {
   std::uint64_t node = 0;
-  std::string name;
   std::string host;
   std::uint16_t port = 0;
+  friend bool operator==(const SentinelNode&, const SentinelNode&) = default;
 };
 
 struct SentinelView {
-  std::vector<SentinelNode> nodes;  // the connected members that serve Redis clients, by name
   std::optional<SentinelNode> master;
+  std::vector<SentinelNode> replicas;   // the other fit nodes, by name
+  std::vector<SentinelNode> sentinels;  // the members that answer, without this node, by name
+  bool is_isolated = false;             // this node hears none of two or more other members
 };
 
-// The master is the leader if there are strong keys, and otherwise the first of the nodes. So
-// connected nodes name the same one without a vote. A node that hears no leader names no master,
+// The core chooses the master (R14.2). With strong keys, a node that hears no leader names none,
 // which sends its clients on to the next Sentinel, and so to the majority.
 // Runs on: main thread.
 class Sentinel {
  public:
   explicit Sentinel(Server& server) : server_(server) {}
 
-  [[nodiscard]] SentinelView ask();  // for a client
-  // Publishes +switch-master if the master has changed. Called once a second.
-  void announce_change();
+  // Also notes a change of the master, because the client that asks has to hear of the next one.
+  [[nodiscard]] SentinelView view();
+  // The master, if clients for Sentinel take this node for its replica.
+  [[nodiscard]] std::optional<SentinelNode> followed_master();
+  // Makes connected clients follow changes. Called once a second.
+  void sweep();
 
  private:
-  SentinelView look();
+  void announce(const SentinelView& view);
+  void publish(std::string_view channel, const std::string& message);
+  void dismiss_clients(const SentinelView& view);
 
   Server& server_;
   std::optional<SentinelNode> master_;    // the latest one
-  std::optional<SentinelNode> previous_;  // until the change is announced
-  std::uint64_t unsettled_us_ = 0;        // when the master last changed, or returned
-  bool has_master_ = false;
-  bool is_asked_ = false;
+  std::optional<SentinelNode> previous_;  // the former master, until the change is announced
+  std::vector<SentinelNode> replicas_;    // as announced
+  bool is_settled_ = false;               // the master has been the same since the latest sweep
+  // While this node is replaced for its disk: clients up to this id are disconnected.
+  std::optional<std::uint64_t> last_dismissed_;
 };
 
 }  // namespace starling::resp

@@ -4,6 +4,21 @@
 
 namespace starling::shard {
 
+void Route::keep_fittest_ready() {
+  Fitness best = Fitness::silent;
+  for (const Member& member : members) {
+    best = member.is_ready ? std::min(best, member.fitness) : best;
+  }
+  for (Member& member : members) {
+    member.is_ready = member.is_ready && member.fitness == best;
+  }
+}
+
+bool Route::awaits_member(Fitness fitness) const {
+  return std::ranges::none_of(members, &Member::is_ready) &&
+         std::ranges::any_of(members, [&](const Member& one) { return one.fitness <= fitness; });
+}
+
 const Route* route_of(const Routes& routes, Slot slot) {
   const auto found = std::ranges::find_if(
       routes, [&](const Route& route) { return route.claim.slots.contains(slot); });

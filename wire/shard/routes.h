@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "wire/fields.h"
+#include "wire/shard/fitness.h"
 #include "wire/shard/slots.h"
 
 namespace starling::shard {
@@ -42,7 +43,8 @@ struct Member {
   std::string peer_address;
   std::string client_address;
   std::string resp_address;
-  bool is_ready = false;  // it serves clients, and the node that tells this is connected to it
+  bool is_ready = false;                   // it is one of the members to which clients should go
+  Fitness fitness = Fitness::not_serving;  // as this node sees it; not encoded
   friend bool operator==(const Member&, const Member&) = default;
 };
 
@@ -50,6 +52,12 @@ struct Member {
 struct Route {
   Claim claim;
   std::vector<Member> members;
+
+  // Of the ready members, only the fittest stay ready (R14.3).
+  void keep_fittest_ready();
+  // True if no member is ready, although one is at least as fit as `fitness`. That happens only in
+  // a split, until the member has the plan (R11.5).
+  [[nodiscard]] bool awaits_member(Fitness fitness) const;
   friend bool operator==(const Route&, const Route&) = default;
 };
 

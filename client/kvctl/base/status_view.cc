@@ -190,6 +190,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
       member.node = text(item, "node");
       member.client = text(item, "client");
       member.state = text(item, "state");
+      member.fitness = text(item, "fitness");
       // Compare node ids, not names: the list may still have a replaced node with the same name.
       member.self = truth(item, "self") || (!view.node.empty() && member.node == view.node);
       member.behind_ops = number(item, "behind_ops", 0);
@@ -220,6 +221,7 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
     self.node = view.node;
     self.client = text(document, "client");
     self.state = "up";
+    self.fitness = text(document, "fitness");
     self.self = true;
     self.version_equal = true;
     self.digest = view.digest;

@@ -19,7 +19,8 @@ struct MemberView {
   std::string name;
   std::string node;
   std::string client;
-  std::string state;  // up, down, cut, left
+  std::string state;    // up, down, cut, left
+  std::string fitness;  // see wire/shard/fitness.h; empty if the asked node is older than 0.4.0
   bool self = false;
   bool version_equal = false;
   std::int64_t behind_ops = 0;

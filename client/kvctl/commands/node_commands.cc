@@ -74,6 +74,15 @@ std::string data_of_member(const StatusView& view, const MemberView& member) {
                                                         : styled(Style::bad, "DIFFERENT");
 }
 
+// Ends the row of a member that is connected, but gets no clients.
+std::string unfitness_of(const MemberView& member) {
+  std::string fitness = escaped(member.fitness);
+  std::ranges::replace(fitness, '_', ' ');
+  return fitness.empty() || fitness == "fit" || !member.reachable()
+             ? ""
+             : "  " + styled(Style::warn, "(" + fitness + ")");
+}
+
 // Follows a status that was printed without digests.
 void print_late_digests(const StatusView& view) {
   print_line("");
@@ -131,7 +140,7 @@ void print_status(const StatusView& view, bool wants_digests) {
         "{}  {}  {}  {:>7}  {:>8}  {:<10}  {}", padded(escaped(member.name), name_width),
         padded(escaped(member.client), client_width),
         styled_state(member.self ? "this node" : member.state, 9), count(member.behind_ops),
-        count(member.ahead_ops), last_heard, data_of_member(view, member)));
+        count(member.ahead_ops), last_heard, data_of_member(view, member) + unfitness_of(member)));
   }
 }
 

@@ -9,7 +9,7 @@ function linkState(one, other) {
 }
 
 function toneOf(member) {
-  if (member.connected) return member.ready ? 'good' : 'warn';
+  if (member.connected) return member.fitness === 'fit' ? 'good' : 'warn';
   return member.cut || member.heardBy.length ? 'warn' : 'bad';
 }
 
@@ -19,13 +19,13 @@ const byName = (one, other) => one.name.localeCompare(other.name, 'en', { numeri
 
 // The members of all shards report their links, lag and keys to this node, as long as it reaches them.
 function shardOf(shard) {
-  const members = shard.members.toSorted(byName).map((member) => ({ ...member, label: member.name, connected: member.ready }));
+  const members = shard.members.toSorted(byName).map((member) => ({ ...member, label: member.name, connected: member.fitness !== 'not_serving' }));
   return { ...shard, members, links: linksBetween(members) };
 }
 
 // `members` and `links` are those of this node's shard.
 export function clusterOf(health) {
-  const self = { name: health.name, node: health.node, isSelf: true, connected: true, ready: health.ready, lag_seconds: health.lag_seconds };
+  const self = { name: health.name, node: health.node, isSelf: true, connected: true, fitness: health.fitness, lag_seconds: health.lag_seconds };
   const peers = health.peers.toSorted(byName).map((peer) => ({ ...peer }));
   const members = [self, ...peers];
   for (const member of members) {
@@ -40,6 +40,14 @@ export function clusterOf(health) {
   const shards = (health.shards ?? []).map(shardOf);
   return { peers, members, links: linksBetween(members), shards, otherShards: shards.filter(({ name }) => name !== health.shard) };
 }
+
+// For each fitness but 'fit': a badge, and the rest of a sentence about the member.
+export const unfitness = {
+  behind: ['behind', 'lacks recent writes of other members'],
+  cannot_store: ['cannot store', 'cannot store writes: check its disk'],
+  silent: ['silent', 'is connected, but does not answer'],
+  not_serving: ['not ready', 'is connected, but serves no clients'],
+};
 
 export const labelsOf = (members) => members.map((member) => member.label);
 export const isBroken = ({ ends, state }) => state === 'down' && ends.every((end) => end.connected);

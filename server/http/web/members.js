@@ -1,12 +1,12 @@
 // The table of the members.
-import { labelsOf } from './cluster.js';
+import { labelsOf, unfitness } from './cluster.js';
 import { digestOf } from './digests.js';
 import { badge, make, showRows, small, soft } from './dom.js';
 import { count, duration, listed, plural } from './format.js';
 
 function stateOf(member) {
   const role = member.isLeader ? badge('', 'leader') : member.isVoter && badge('', 'voter');
-  if (member.connected) return [badge(member.tone, member.ready ? 'serves' : 'not ready'), role];
+  if (member.connected) return [badge(member.tone, unfitness[member.fitness]?.[0] ?? 'serves'), role];
   const heard = member.heardBy.length ? `connected to ${listed(labelsOf(member.heardBy))}`
     : member.last_heard_ms === null ? 'never heard' : `last heard ${duration(Math.round(member.last_heard_ms / 1e3))} ago`;
   return [badge(member.tone, member.cut ? 'cut on purpose' : 'unreachable'), role, small(heard)];

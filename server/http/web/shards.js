@@ -1,12 +1,12 @@
 // The slots and members of all shards.
-import { greatestLag, labelsOf } from './cluster.js';
+import { greatestLag, labelsOf, unfitness } from './cluster.js';
 import { badge, find, make, show, showRows, small, soft } from './dom.js';
 import { count, duration, percent } from './format.js';
 
 const slotCount = 16384;
 
 function toneOf({ members }) {
-  const ready = members.filter((member) => member.ready).length;
+  const ready = members.filter((member) => member.fitness === 'fit').length;
   return ready === 0 ? 'bad' : ready < members.length ? 'warn' : 'good';
 }
 
@@ -20,8 +20,9 @@ function barsOf(shard) {
 
 const splitOf = ({ other, step, waits_for }) => small(`split with ${other}, step ${step}${waits_for && `: waits for ${waits_for}`}`);
 
-function memberOf({ name, ready, leader }) {
-  return ready ? badge('good', `${name} ${leader ? 'leads' : 'serves'}`) : badge('bad', `${name} unreachable or not ready`);
+function memberOf({ name, connected, fitness, leader }) {
+  if (fitness === 'fit') return badge('good', `${name} ${leader ? 'leads' : 'serves'}`);
+  return connected ? badge('warn', `${name} ${unfitness[fitness][0]}`) : badge('bad', `${name} unreachable or not ready`);
 }
 
 function linksOf({ links }) {

@@ -1,5 +1,5 @@
 // The box at the top: the state of the cluster in words. It says only what this node knows.
-import { isBroken, labelsOf } from './cluster.js';
+import { isBroken, labelsOf, unfitness } from './cluster.js';
 import { find, make, show } from './dom.js';
 import { duration, listed, plural } from './format.js';
 
@@ -31,13 +31,17 @@ function brokenLinks({ links }) {
 
 const lagging = (members) => members.filter((one) => one.lag_seconds >= highLagSeconds).map((one) => [`${one.label} is ${duration(one.lag_seconds)} behind.`]);
 
-function troubledMembers({ members }) {
-  return [...members.filter((one) => one.connected && !one.ready).map((one) => [`${one.label} is connected, but serves no clients.`]), ...lagging(members)];
+const unfit = (members, scope = '') =>
+  members.filter((one) => one.connected && one.fitness !== 'fit').map((one) => [`${one.label}${scope} ${unfitness[one.fitness][1]}.`]);
+
+function troubledMembers({ members, peers }) {
+  return [...unfit(peers), ...lagging(members)];
 }
 
 function troubledShards({ otherShards }) {
   return otherShards.flatMap(({ name, members, links }) => [
-    ...members.filter((one) => !one.ready).map((one) => [`${one.name} of shard ${name} serves no clients, or this node does not reach it.`]),
+    ...members.filter((one) => !one.connected).map((one) => [`${one.name} of shard ${name} serves no clients, or this node does not reach it.`]),
+    ...unfit(members, ` of shard ${name}`),
     ...links.filter(isBroken).map(({ ends }) => [`${listed(labelsOf(ends))} of shard ${name} are not connected to each other.`]),
     ...lagging(members),
   ]);

@@ -32,10 +32,12 @@ std::uint64_t SendTimes::of(std::uint64_t clock_ms, std::uint64_t opened_us, std
 void CatchUp::greeted(std::uint64_t node) {
   Progress& member = members_[node];
   member.goal_us.reset();
+  member.reached_sent_us.reset();
   member.has_stopped = false;
 }
 
-void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint64_t as_of_us) {
+void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime time,
+                    std::uint64_t now_us) {
   const auto known = members_.find(node);
   if (known == members_.end()) {
     return;
@@ -45,10 +47,12 @@ void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint6
     member.is_connected = true;
     member.waited_us = 0;
   }
+  member.heard_us = now_us;
   reach(member);
   if (!member.goal_us || !member.goal.leq(applied)) {
     member.goal = applied;
-    member.goal_us = as_of_us;
+    member.goal_us = time.sent_us - std::min(time.sent_us, time.open_write_us);
+    member.goal_sent_us = time.sent_us;
     reach(member);
   }
 }
@@ -56,7 +60,24 @@ void CatchUp::heard(std::uint64_t node, const VersionVector& applied, std::uint6
 void CatchUp::reach(Progress& member) const {
   if (member.goal_us && member.goal.leq(applied_)) {
     member.reached_us = std::max(member.reached_us, std::exchange(member.goal_us, {}));
+    member.reached_sent_us = member.goal_sent_us;
   }
+}
+
+std::optional<std::uint64_t> CatchUp::reached_report_us(std::uint64_t node) const {
+  const auto known = members_.find(node);
+  if (known == members_.end()) {
+    return std::nullopt;
+  }
+  const Progress& member = known->second;
+  return member.goal_us && member.goal.leq(applied_) ? member.goal_sent_us : member.reached_sent_us;
+}
+
+// The age is not measured up to now, because then a member that hangs would make all others lag.
+bool CatchUp::lags(std::uint64_t node) const {
+  const auto reached_us = reached_report_us(node);
+  return members_.contains(node) &&
+         (!reached_us || *reached_us + 2 * second_us < members_.at(node).heard_us);
 }
 
 void CatchUp::disconnected(std::uint64_t node) {

@@ -20,6 +20,7 @@ class SendTimes {
   // Hello, so not before `opened_us`.
   [[nodiscard]] std::uint64_t of(std::uint64_t clock_ms, std::uint64_t opened_us,
                                  std::uint64_t now_us);
+  [[nodiscard]] std::uint64_t latest_us() const { return sent_us_; }
 
  private:
   std::optional<std::uint64_t> clock_ms_;
@@ -41,8 +42,12 @@ class CatchUp {
   // A Hello is no report, because nothing tells its age. A member counts as connected from its
   // first heartbeat; a link that carries only Hellos does not keep expiry waiting.
   void greeted(std::uint64_t node);
-  // `applied` covers all writes of the member that have begun before `as_of_us`.
-  void heard(std::uint64_t node, const VersionVector& applied, std::uint64_t as_of_us);
+  struct ReportTime {
+    std::uint64_t sent_us = 0;
+    std::uint64_t open_write_us = 0;  // the report may lack writes that have begun so long before
+  };
+  void heard(std::uint64_t node, const VersionVector& applied, ReportTime time,
+             std::uint64_t now_us);
   void disconnected(std::uint64_t node);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
@@ -51,6 +56,12 @@ class CatchUp {
   // long.
   std::vector<std::uint64_t> update(const Members& members, bool copies_state,
                                     std::uint64_t now_us);
+
+  // When the member has sent the latest report that this node has reached. Empty if it has reached
+  // none since the member's Hello.
+  [[nodiscard]] std::optional<std::uint64_t> reached_report_us(std::uint64_t node) const;
+  // True if that report was more than two seconds old when the latest one came (R14.1).
+  [[nodiscard]] bool lags(std::uint64_t node) const;
 
   // True while this node waits for a member that is unreachable, or of which it has reached no
   // report.
@@ -65,7 +76,10 @@ class CatchUp {
     VersionVector goal;                       // the oldest report that is not reached yet
     std::optional<std::uint64_t> goal_us;     // its time; empty: there is none
     std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
-    std::uint64_t waited_us = 0;              // behind the member, since its last heartbeat
+    std::uint64_t goal_sent_us = 0;           // `goal_us` without the age of an open write
+    std::optional<std::uint64_t> reached_sent_us;
+    std::uint64_t heard_us = 0;
+    std::uint64_t waited_us = 0;  // behind the member, since its last heartbeat
     bool is_connected = false;
     bool has_stopped = false;
   };

@@ -8,6 +8,7 @@
 
 #include "crdt/version_vector.h"
 #include "server/replica/replication/peer_breaker.h"
+#include "wire/shard/fitness.h"
 
 namespace starling::replica {
 
@@ -28,6 +29,7 @@ struct PeerView {
   std::string address;
   std::string resp_address;  // for Redis clients; empty: there is none, or the member is away
   bool ready = false;        // serves clients
+  Fitness fitness = Fitness::not_serving;
   bool connected = false;
   bool is_voter = false;              // of strong keys
   bool cut = false;                   // disconnected by `kvctl partition`

@@ -282,12 +282,13 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
       link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us);
   const std::uint64_t delay_us =
       link.round_trip.heard(message.echo, now.monotonic_us).value_or(now.monotonic_us - sent_us);
-  catch_up_.heard(link.node, message.applied, sent_us - std::min(sent_us, message.open_write_us));
+  catch_up_.heard(link.node, message.applied, {sent_us, message.open_write_us}, now.monotonic_us);
   link.inbound_stall.update(message.applied, group_.applied(), sent_us);
   link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);
   link.ready = message.ready;
   link.has_heartbeat = true;
+  link.standing = message.standing;
   link.shard = message.shard;
   note_key_rows(link, message.key_rows);
   consider_join_goal(link);
@@ -364,6 +365,7 @@ void Replicator::say_heartbeat(Link& link, bool ready, Now now) {
   heartbeat.clock_ms = now.unix_ms;
   heartbeat.members_hash = members_.hash();
   heartbeat.ready = ready;
+  heartbeat.standing = link.told_standing = standing_;
   heartbeat.shard = link.told_shard = group_.shard_tag();
   heartbeat.key_rows = link.told_key_rows = group_.disk_format().key_rows();
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
@@ -421,11 +423,11 @@ void Replicator::send_due(Now now, bool ready) {
     }
     // All heartbeats are due at the same moments, so that one tick sends them. A lost link is
     // told at once, because `kvctl forget` may follow the stop of a node immediately. So is a
-    // new format, because it decides whether this node gets files.
+    // new format, because it decides whether this node gets files, and all that moves clients.
     const std::uint64_t period = now.monotonic_us / interval_us;
     if (period > link.last_heartbeat_us / interval_us || links_.size() < link.told_linked ||
         link.told_key_rows != group_.disk_format().key_rows() ||
-        link.told_shard.id != group_.shard().id()) {
+        link.told_shard != group_.shard_tag() || link.told_standing != standing_) {
       say_heartbeat(link, ready, now);
     }
     due((period + 1) * interval_us);

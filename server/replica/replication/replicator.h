@@ -63,6 +63,8 @@ struct Link {
   wire::KeyRows told_key_rows = wire::KeyRows::off;  // ours, in the last heartbeat
   wire::ShardTag shard;
   wire::ShardTag told_shard;
+  std::optional<wire::Standing> standing;  // empty before its first heartbeat, and before 0.4.0
+  wire::Standing told_standing;
   std::vector<std::uint64_t> linked;  // the nodes to which the peer is connected, as last reported
   std::size_t told_linked = 0;        // the number of ours in the last heartbeat
   VersionVector applied;              // V of the peer, as last reported
@@ -179,6 +181,7 @@ class Replicator {
   // -- effects of this tick --
   // Call `collect` after the record of the tick was taken.
   void collect(PeerEffects& effects, bool ready, Now now);
+  void set_standing(const wire::Standing& standing) { standing_ = standing; }  // for heartbeats
   // The time of the next tick that is needed even without input.
   [[nodiscard]] std::uint64_t next_due_us() const { return next_due_us_; }
   // False for ten seconds after a start, unless every member was heard. A member may know better
@@ -306,6 +309,8 @@ class Replicator {
     }
   }
   [[nodiscard]] bool all_members_have_parted() const;
+  // True if a connected member has the plan to split the shard of this node.
+  [[nodiscard]] bool knows_of_plan() const;
   // A problem for people if a half of the plan has no members but these; otherwise empty.
   [[nodiscard]] std::string would_empty_half(const std::vector<wire::Member>& away) const;
   // Gives up an accepted connection that has not sent a Hello. False if there is none.
@@ -332,7 +337,9 @@ class Replicator {
   [[nodiscard]] bool is_first_ready_member() const;
   [[nodiscard]] bool members_changed();  // since the last call: persist them
   [[nodiscard]] std::vector<const Link*> links() const;
-  [[nodiscard]] const Link* link_to(std::uint64_t node) const;       // null: not connected
+  [[nodiscard]] const Link* link_to(std::uint64_t node) const;  // null: not connected
+  // True if an attempt to connect to the member has failed at that time or later.
+  [[nodiscard]] bool has_failed_to_reach(const wire::Member& member, std::uint64_t since_us) const;
   [[nodiscard]] std::string name_of(ConnectionId connection) const;  // empty: not connected
   [[nodiscard]] std::vector<PeerView> views(Now now) const;
   // Problems with the identity of nodes, as sentences for people: two live nodes share a name or a
@@ -366,7 +373,8 @@ class Replicator {
     DialId dial = 0;  // the attempt in progress; 0: none
     std::uint64_t failures = 0;
     std::uint64_t next_us = 0;
-    std::string why;  // why the last attempt failed
+    std::string why;              // why the last attempt failed
+    std::uint64_t failed_us = 0;  // when
   };
   // Figures about a member from its closed links, for status and metrics.
   struct PastLinks {
@@ -602,6 +610,7 @@ class Replicator {
   bool cut_all_ = false;
   bool stopping_ = false;
   bool ready_ = false;
+  wire::Standing standing_;
   std::optional<VersionVector> join_goal_;
   Refused refused_{};
   // True if this node has met another process with its node id, on a copy of the data directory.

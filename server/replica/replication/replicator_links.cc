@@ -44,6 +44,7 @@ void Replicator::dial_later(const Link& link, Now now) {
   if (!link.dialed.empty()) {
     DialState& dial = dials_[link.dialed];
     dial.failures = now.monotonic_us > link.opened_us + second_us ? 0 : dial.failures + 1;
+    dial.failed_us = link.greeted ? dial.failed_us : now.monotonic_us;
     dial.next_us = now.monotonic_us + dial_backoff_us(dial.failures, random());
   }
 }
@@ -82,9 +83,15 @@ void Replicator::dial_failed(const DialFailed& input, Now now) {
       ++state.failures;
       state.next_us = now.monotonic_us + dial_backoff_us(state.failures, random());
       state.why = input.why;
+      state.failed_us = now.monotonic_us;
       note_join_problem(address, input.why.empty() ? "it is unreachable" : input.why);
     }
   }
+}
+
+bool Replicator::has_failed_to_reach(const wire::Member& member, std::uint64_t since_us) const {
+  const auto dial = dials_.find(member.peer_address);
+  return dial != dials_.end() && dial->second.failed_us >= std::max<std::uint64_t>(since_us, 1);
 }
 
 // Replaces the error of an earlier attempt to reach the node of this link.

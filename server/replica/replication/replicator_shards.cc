@@ -117,6 +117,12 @@ std::string Replicator::would_empty_half(const std::vector<wire::Member>& away) 
   return {};
 }
 
+bool Replicator::knows_of_plan() const {
+  return std::ranges::any_of(links_, [&](const auto& one) {
+    return one.second.shard.half != 0 && one.second.shard.id == group_.shard().id();
+  });
+}
+
 bool Replicator::release(ConnectionId connection) {
   const auto link = links_.find(connection);
   if (link == links_.end() || link->second.greeted || link->second.outbound) {

@@ -14,8 +14,8 @@ namespace starling::replica {
 bool GuestLinks::take(const PeerConnected& input, Now now) {
   auto dial = dials_.extract(input.dial.value_or(0));
   if (dial) {
-    say(guests_[input.connection] = {input.connection, std::move(dial.mapped()), now.monotonic_us},
-        *own_);
+    send_hello(
+        guests_[input.connection] = {input.connection, std::move(dial.mapped()), now.monotonic_us});
   }
   return !dial.empty();
 }
@@ -58,7 +58,7 @@ bool GuestLinks::take(PeerReceived& input, Now now) {
       effects_.closes.push_back({connection});
       return true;
     }
-    say(guests_[connection] = {connection, ""}, *own_);
+    send_hello(guests_[connection] = {connection, ""});
   }
   if (!take(PeerHeard{connection}, now)) {
     return false;
@@ -66,8 +66,10 @@ bool GuestLinks::take(PeerReceived& input, Now now) {
   Guest& guest = guests_.at(connection);
   Channels& channels = replicator_.channels();
   if (bytes != nullptr) {
+    revision_ += std::exchange(guest.fitness, bytes->fitness) != bytes->fitness ? 1 : 0;
     if (auto message = decode_guest_message(bytes->bytes);
-        message && (guest.hello || std::holds_alternative<GuestHello>(*message))) {
+        message && (guest.hello || std::holds_alternative<GuestHello>(*message) ||
+                    std::holds_alternative<SplitHello>(*message))) {
       std::visit([&](auto& one) { on(guest, std::move(one), now); }, *message);
     } else {
       drop(guest, "it has sent a message that this version does not know", now);
@@ -89,7 +91,9 @@ bool GuestLinks::take(PeerReceived& input, Now now) {
 void GuestLinks::on(Guest& guest, GuestHello hello, Now now) {
   const std::uint64_t node = hello.sender.node;
   if (guest.hello) {
-    if (hello.revision > guest.hello->revision && node == guest.hello->sender.node) {
+    const bool is_newer = std::pair(hello.revision, hello.halves.size()) >
+                          std::pair(guest.hello->revision, guest.hello->halves.size());
+    if (is_newer && node == guest.hello->sender.node) {
       guest.hello = std::move(hello);
       set_reach(guest);
       ++revision_;
@@ -116,10 +120,13 @@ void GuestLinks::on(Guest& guest, GuestHello hello, Now now) {
   greeted_[node] = guest.connection;
   ++revision_;
   set_reach(guest);
+  if (!own_->halves.empty()) {
+    send_hello(guest);  // the first one could not know that the guest reads a SplitHello
+  }
   if (auto interest = replicator_.channels().own_interest()) {
     effects_.sends.push_back({guest.connection, std::move(*interest)});
   }
-  say(guest, GuestHeartbeat{guest.hello->revision, map_.hash(), !has_met_ && is_met(node)});
+  send(guest, GuestHeartbeat{guest.hello->revision, map_.hash(), !has_met_ && is_met(node)});
 }
 
 // Both sides keep the same connection, by the rule of Replicator::drop_duplicates.
@@ -137,10 +144,10 @@ void GuestLinks::on(Guest& guest, GuestHeartbeat heartbeat, Now) {
   }
   guest.heartbeat = heartbeat;
   if (heartbeat.heard != own_->revision) {
-    say(guest, *own_);
+    send_hello(guest);
   }
   if (heartbeat.wants_map) {
-    effects_.sends.push_back({guest.connection, wire::Guest{encode_map(map_)}});
+    send(guest, map_.oldest_first());
   }
   if (!guest.dialed.empty()) {
     addresses_[guest.dialed].failures = 0;
@@ -166,8 +173,13 @@ void GuestLinks::set_reach(const Guest& guest) {
                                    may_be_member ? Reach::nothing : Reach::global_channels);
 }
 
-void GuestLinks::say(const Guest& guest, const GuestMessage& message) {
-  effects_.sends.push_back({guest.connection, wire::Guest{encode_guest_message(message)}});
+void GuestLinks::send(const Guest& guest, const GuestMessage& message) {
+  effects_.sends.push_back(
+      {guest.connection, wire::Guest{encode_guest_message(message), own_->sender.fitness}});
+}
+
+void GuestLinks::send_hello(const Guest& guest) {
+  guest.fitness && !own_->halves.empty() ? send(guest, SplitHello{*own_}) : send(guest, *own_);
 }
 
 void GuestLinks::drop(const Guest& guest, std::string why, Now now) {
@@ -234,14 +246,16 @@ void GuestLinks::poll(GuestHello hello, Now now) {
   const auto timeout_us =
       second_us + static_cast<std::uint64_t>(config_.peer_timeout.count()) * 1000;
   for (auto next = guests_.begin(); next != guests_.end();) {
-    const Guest& guest = (next++)->second;
+    Guest& guest = (next++)->second;
+    const bool is_silent = fitness_.is_silent(guest.heard_us, now);
+    revision_ += std::exchange(guest.is_silent, is_silent) != is_silent ? 1 : 0;
     if (now.monotonic_us >= guest.heard_us + timeout_us ||
         (guest.hello && replicator_.is_cut(guest.hello->sender.node))) {
       drop(guest, "it is silent; name the --peer address of a node that has a shard", now);
     } else if (guest.hello) {
       set_reach(guest);
       if (has_changed) {
-        say(guest, *own_);
+        send_hello(guest);
       }
     }
   }
@@ -257,7 +271,7 @@ void GuestLinks::send_heartbeats(Now now) {
   std::vector<Guest*> differing;
   for (auto& [connection, guest] : guests_) {
     if (guest.hello && is_due) {
-      say(guest, GuestHeartbeat{guest.hello->revision, hash, false, report_});
+      send(guest, GuestHeartbeat{guest.hello->revision, hash, false, report_});
     }
     if (guest.heartbeat &&
         (guest.heartbeat->map_hash != hash || (!has_met_ && is_met(guest.hello->sender.node)))) {
@@ -267,7 +281,7 @@ void GuestLinks::send_heartbeats(Now now) {
   if (!differing.empty()) {
     Guest& guest = *differing[(random_ = splitmix64(random_)) % differing.size()];
     guest.heartbeat.reset();
-    say(guest, GuestHeartbeat{guest.hello->revision, hash, true});
+    send(guest, GuestHeartbeat{guest.hello->revision, hash, true});
   }
 }
 
@@ -294,6 +308,17 @@ std::vector<const GuestHello*> GuestLinks::hellos() const {
     all.push_back(&*guests_.at(connection).hello);
   }
   return all;
+}
+
+Fitness GuestLinks::fitness_of(std::uint64_t node) const {
+  const auto found = greeted_.find(node);
+  if (found == greeted_.end()) {
+    return Fitness::not_serving;
+  }
+  const Guest& guest = guests_.at(found->second);
+  const Fitness told =
+      guest.fitness.value_or(guest.hello->sender.is_ready ? Fitness::fit : Fitness::not_serving);
+  return guest.is_silent ? std::max(told, Fitness::silent) : told;
 }
 
 std::map<std::uint64_t, MemberReport> GuestLinks::reports() const {

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/fitness_monitor.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/shards/guest_messages.h"
 
@@ -18,8 +19,13 @@ namespace starling::replica {
 // Runs on: main thread.
 class GuestLinks {
  public:
-  GuestLinks(const Config& config, Replicator& replicator, SlotMap& map)
-      : config_(config), replicator_(replicator), map_(map), random_(config.random_seed) {}
+  GuestLinks(const Config& config, Replicator& replicator, const FitnessMonitor& fitness,
+             SlotMap& map)
+      : config_(config),
+        replicator_(replicator),
+        fitness_(fitness),
+        map_(map),
+        random_(config.random_seed) {}
 
   // -- inputs; false: the input is one for the replicator --
   [[nodiscard]] bool take(const PeerConnected& input, Now now);
@@ -38,6 +44,7 @@ class GuestLinks {
   // -- queries --
   [[nodiscard]] const GuestHello* hello_of(std::uint64_t node) const;  // null: not connected
   [[nodiscard]] std::vector<const GuestHello*> hellos() const;
+  [[nodiscard]] Fitness fitness_of(std::uint64_t node) const;
   // Grows when these change.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
   // The latest ones of this node and the connected nodes, by node.
@@ -54,6 +61,8 @@ class GuestLinks {
     std::optional<GuestHeartbeat> heartbeat{};  // the latest
     std::optional<MemberReport> report{};
     MessageReceiver messages{};
+    std::optional<Fitness> fitness{};  // in its latest message; empty before 0.4.0
+    bool is_silent = false;
   };
   struct Address {
     bool is_in_use = false;  // by a dial or its connection
@@ -64,11 +73,13 @@ class GuestLinks {
   };
 
   void on(Guest& guest, GuestHello hello, Now now);
+  void on(Guest& guest, SplitHello split, Now now) { on(guest, std::move(split.hello), now); }
   void on(Guest& guest, GuestHeartbeat heartbeat, Now now);
   void on(Guest& guest, MapCopy entries, Now now);
   [[nodiscard]] bool replaces(const Guest& guest, const GuestHello& hello, const Guest& old) const;
   void set_reach(const Guest& guest);
-  void say(const Guest& guest, const GuestMessage& message);
+  void send(const Guest& guest, const GuestMessage& message);
+  void send_hello(const Guest& guest);
   void drop(const Guest& guest, std::string why, Now now);
   void dial_later(const std::string& address, std::string why, Now now);
   void dial(const std::string& address, Now now);
@@ -78,6 +89,7 @@ class GuestLinks {
 
   const Config& config_;
   Replicator& replicator_;
+  const FitnessMonitor& fitness_;
   SlotMap& map_;
   std::optional<GuestHello> own_;
   std::optional<MemberReport> report_;

@@ -17,6 +17,7 @@ struct GuestFields : shard::RouteFields {
     return std::tie(x.revision, x.cluster, x.process, x.sender, x.tag, x.shard, x.has_parted,
                     x.access);
   }
+  static auto of(wire::Is<SplitHello> auto& x) { return std::tie(x.hello, x.hello.halves); }
   static auto of(wire::Is<GuestHeartbeat> auto& x) {
     return std::tie(x.heard, x.map_hash, x.wants_map, x.report);
   }

@@ -31,7 +31,13 @@ struct GuestHello {
   std::optional<shard::Route> shard{};  // empty until the sender has a claim
   bool has_parted = false;              // every member has the claim on its disk
   AccessDigest access{};
+  shard::Routes halves{};  // of the sender's plan; only a SplitHello has them
   friend bool operator==(const GuestHello&, const GuestHello&) = default;
+};
+
+// Replaces the GuestHello during a split. Nodes before 0.4.0 do not know it.
+struct SplitHello {
+  GuestHello hello;
 };
 
 struct GuestHeartbeat {
@@ -42,7 +48,7 @@ struct GuestHeartbeat {
 };
 
 using MapCopy = std::vector<SlotMap::Entry>;
-using GuestMessage = std::variant<GuestHello, GuestHeartbeat, MapCopy>;
+using GuestMessage = std::variant<GuestHello, GuestHeartbeat, MapCopy, SplitHello>;
 
 [[nodiscard]] std::string encode_guest_message(const GuestMessage& message);
 [[nodiscard]] std::optional<GuestMessage> decode_guest_message(std::string_view bytes);

@@ -10,15 +10,18 @@
 namespace starling::replica {
 
 Shards::Shards(const Store& store, const Config& config, Group& group, Replicator& replicator,
-               const Readiness& readiness, PendingEffects& pending)
+               const Readiness& readiness, const FitnessMonitor& fitness, Handover& handover,
+               PendingEffects& pending)
     : store_(store),
       config_(config),
       group_(group),
       replicator_(replicator),
       readiness_(readiness),
+      fitness_(fitness),
+      handover_(handover),
       pending_(pending),
       map_(decode_map(store.get_fact(fact_slot_map).value_or(std::nullopt).value_or(""))),
-      guests_(config, replicator, map_),
+      guests_(config, replicator, fitness, map_),
       commands_(group, replicator, map_, guests_),
       split_(group, replicator, map_, guests_, pending),
       stored_revision_(map_.revision()) {
@@ -109,6 +112,12 @@ void Shards::run(Effects& effects, Now now) {
 void Shards::collect(Effects& effects, Now now) {
   constexpr std::uint64_t poll_us = 100'000;
   ShardState& state = group_.shard();
+  if (state.revision() != 0) {
+    handover_.update(now);
+    if (const Fitness own = fitness_.own(now); std::exchange(own_fitness_, own) != own) {
+      next_poll_us_ = 0;
+    }
+  }
   if (is_due(now)) {
     next_poll_us_ = (now.monotonic_us / poll_us + 1) * poll_us;
     // So every claim and plan that a message names is on the disk of its sender (R11.2).
@@ -167,12 +176,6 @@ void Shards::check_own_claim() {
 
 // ---------------------------------------------------------------- the map
 
-bool Shards::is_ready() const {
-  const ServedSlots* const served = group_.shard().served();
-  return !readiness_.cannot_serve() && !store_.known_damage().any() &&
-         (served == nullptr || !served->slots.empty());
-}
-
 shard::Member Shards::own_member() const {
   return {group_.self().node, config_.name, config_.peer_address, config_.client_address,
           config_.resp_address};
@@ -213,12 +216,14 @@ shard::Routes Shards::own_routes() const {
 
 GuestHello Shards::own_hello() const {
   GuestHello hello{0, config_.cluster, group_.self(), own_member(), group_.shard_tag()};
-  hello.sender.is_ready = is_ready();
+  hello.sender.fitness = own_fitness_;
+  hello.sender.is_ready = own_fitness_ != Fitness::not_serving;
   if (const ShardSettings* settings = group_.shard().settings()) {
     hello.shard = mutant("claims_at_plan") ? own_routes().back() : own_route();
     hello.has_parted =
         settings->sibling && (!settings->swept.empty() || replicator_.all_members_have_parted());
     hello.access = access_;
+    hello.halves = settings->plan ? own_routes() : shard::Routes();
   }
   return hello;
 }
@@ -257,27 +262,56 @@ void Shards::update_map() {
   }
 }
 
+// The halves of other shards that have a plan, as long as the map lacks their claims. Their members
+// serve only these slots already.
+shard::Routes Shards::planned_routes() const {
+  shard::Routes planned;
+  for (const GuestHello* hello : guests_.hellos()) {
+    const SlotMap::Entry* const parent = map_.find(hello->tag.id);
+    for (const shard::Route& half : hello->halves) {
+      if (parent != nullptr && !parent->is_forgotten && hello->tag.id != group_.shard().id() &&
+          map_.find(half.claim.id) == nullptr && !mutant("plan_is_not_told")) {
+        planned.push_back(half);
+      }
+    }
+  }
+  return planned;
+}
+
+bool Shards::may_get_clients(const shard::Member& member, const shard::Claim& claim) const {
+  const GuestHello* const hello = guests_.hello_of(member.node);
+  const bool lacks_plan =
+      hello != nullptr && claim.descends_from(hello->tag.id) && hello->tag.half != claim.id;
+  return (!lacks_plan || mutant("redirect_overtakes_writes")) &&
+         handover_.may_redirect_to(member.node);
+}
+
 void Shards::refresh() {
   const auto sources = [&] {
+    const auto targets = std::ranges::count_if(replicator_.members().all(), [&](const auto& one) {
+      return handover_.may_redirect_to(one.node);
+    });
     return std::array{group_.shard().revision(),
                       guests_.revision(),
                       map_.revision(),
                       replicator_.members().hash(),
                       access_.users ^ ~access_.functions,
-                      std::uint64_t{is_ready()}};
+                      static_cast<std::uint64_t>(own_fitness_),
+                      static_cast<std::uint64_t>(targets)};
   };
   if (group_.shard().revision() == 0 || sources_ == sources()) {
     return;
   }
   update_map();
   sources_ = sources();
-  routes_ = map_.routes(own_routes());
+  routes_ = map_.routes(own_routes(), planned_routes());
   for (shard::Route& route : routes_) {
     for (shard::Member& member : route.members) {
-      const GuestHello* const hello = guests_.hello_of(member.node);
-      member.is_ready = hello != nullptr ? hello->sender.is_ready
-                                         : member.node == group_.self().node && is_ready();
+      member.fitness =
+          member.node == group_.self().node ? own_fitness_ : guests_.fitness_of(member.node);
+      member.is_ready = may_get_clients(member, route.claim);
     }
+    route.keep_fittest_ready();
   }
   note_problems_of_map();
 }

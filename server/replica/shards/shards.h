@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/replica/readiness.h"
+#include "server/replica/shards/handover.h"
 #include "server/replica/shards/shard_commands.h"
 #include "server/replica/shards/split.h"
 
@@ -18,7 +19,8 @@ namespace starling::replica {
 class Shards {
  public:
   Shards(const Store& store, const Config& config, Group& group, Replicator& replicator,
-         const Readiness& readiness, PendingEffects& pending);
+         const Readiness& readiness, const FitnessMonitor& fitness, Handover& handover,
+         PendingEffects& pending);
 
   // -- clients --
   [[nodiscard]] const shard::Routes& routes();
@@ -46,7 +48,8 @@ class Shards {
   [[nodiscard]] shard::Route own_route() const;
   [[nodiscard]] shard::Member own_member() const;
   [[nodiscard]] GuestHello own_hello() const;
-  [[nodiscard]] bool is_ready() const;
+  [[nodiscard]] shard::Routes planned_routes() const;
+  [[nodiscard]] bool may_get_clients(const shard::Member& member, const shard::Claim& claim) const;
   [[nodiscard]] std::string why_no_slots() const;
   void note_problems_of_map();
 
@@ -55,18 +58,21 @@ class Shards {
   Group& group_;
   Replicator& replicator_;
   const Readiness& readiness_;
+  const FitnessMonitor& fitness_;
+  Handover& handover_;
   PendingEffects& pending_;
   SlotMap map_;
   GuestLinks guests_;
   ShardCommands commands_;
   Split split_;
   AccessDigest access_;
+  Fitness own_fitness_ = Fitness::not_serving;  // in the latest tick
   std::string founding_problem_;
   std::uint64_t next_poll_us_ = 0;
   std::uint64_t synced_revision_ = 0;  // of ShardState
   std::uint64_t stored_revision_ = 0;  // of the map
   // Derived by `refresh`, whenever one of its sources has changed.
-  std::array<std::uint64_t, 6> sources_{};
+  std::array<std::uint64_t, 7> sources_{};
   shard::Routes routes_;
   std::vector<Problem> problems_;
 };

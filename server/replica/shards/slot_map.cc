@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <iterator>
 #include <ranges>
 #include <utility>
 
@@ -93,13 +94,14 @@ std::vector<SlotMap::Entry> SlotMap::oldest_first() const {
   return sorted;
 }
 
-shard::Routes SlotMap::routes(shard::Routes own) const {
+shard::Routes SlotMap::routes(shard::Routes own, shard::Routes planned) const {
   shard::Routes others;
   for (Entry& entry : oldest_first()) {
     if (!entry.is_forgotten) {
       others.push_back(std::move(entry.route));
     }
   }
+  std::ranges::move(planned, std::back_inserter(others));
   std::ranges::stable_sort(others, std::greater(),
                            [](const shard::Route& route) { return route.claim.epoch(); });
   shard::Routes routes = std::move(own);

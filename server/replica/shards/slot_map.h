@@ -35,7 +35,8 @@ class SlotMap {
   [[nodiscard]] std::vector<Entry> oldest_first() const;
   // Gives each slot that `own` leaves to the claim with the highest epoch, and of these to the one
   // that was known first. So a newcomer takes no clients from a running shard.
-  [[nodiscard]] shard::Routes routes(shard::Routes own) const;
+  // `planned` are the halves of splits, which the map does not have yet.
+  [[nodiscard]] shard::Routes routes(shard::Routes own, shard::Routes planned = {}) const;
 
   // Equal for maps with the same claims.
   [[nodiscard]] std::uint64_t hash() const;

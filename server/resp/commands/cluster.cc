@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/shards/shards.h"
 #include "server/resp/cluster_nodes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
@@ -36,10 +37,25 @@ void in_cluster(Call& call) {
   }
 }
 
+// A fit member that lacks the plan of a split is about to get it.
+template <void (*answer)(Call&)>
+void with_settled_nodes(Call& call) {
+  const auto awaits_plan = [](const shard::Route& route) {
+    return route.awaits_member(Fitness::fit);
+  };
+  const shard::Routes& routes = call.server.backend().replica().shards().routes();
+  if (is_cluster(call) && !waits_for_members(call, std::ranges::any_of(routes, awaits_plan))) {
+    answer(call);
+  }
+}
+
 void reply_slots(Call& call) {
-  const auto shards = cluster_shards(call.server, call.session);
+  auto shards = cluster_shards(call.server, call.session);
   std::map<std::pair<shard::Slot, shard::Slot>, const ClusterShard*> owners;
-  for (const ClusterShard& shard : shards) {
+  for (ClusterShard& shard : shards) {
+    if (shard.nodes.size() > 1 && !shard.nodes.back().is_ready) {
+      shard.nodes.pop_back();  // this node; the reply has no way to warn of a replica
+    }
     for (const auto& [first, last] : shard.claim.slots.ranges()) {
       owners[{first, last}] = &shard;
     }
@@ -74,7 +90,9 @@ void reply_node_of_shard(ReplyWriter& reply, const ClusterNode& node, bool is_ma
   reply.bulk("replication-offset");
   reply.integer(0);
   reply.bulk("health");
-  reply.bulk(node.is_ready || node.is_asked ? "online" : "fail");
+  reply.bulk(!node.is_ready && !node.is_asked ? "fail"
+             : node.is_ready || is_master     ? "online"
+                                              : "loading");
 }
 
 void reply_shards(Call& call) {
@@ -223,9 +241,9 @@ std::span<const Binding> cluster_commands() {
       Binding{"cluster|keyslot", in_cluster<reply_key_slot>},
       Binding{"cluster|myid", in_cluster<reply_cluster_id>},
       Binding{"cluster|myshardid", in_cluster<reply_shard_id>},
-      Binding{"cluster|nodes", in_cluster<reply_nodes>},
-      Binding{"cluster|shards", in_cluster<reply_shards>},
-      Binding{"cluster|slots", in_cluster<reply_slots>},
+      Binding{"cluster|nodes", with_settled_nodes<reply_nodes>},
+      Binding{"cluster|shards", with_settled_nodes<reply_shards>},
+      Binding{"cluster|slots", with_settled_nodes<reply_slots>},
       Binding{"cluster|help", container_help},
       Binding{"readonly", in_cluster<take_for_replica>},
       Binding{"readwrite", in_cluster<take_for_master>},

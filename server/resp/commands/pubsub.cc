@@ -1,5 +1,5 @@
-// PUBLISH, SUBSCRIBE and their variants. Messages reach all connected nodes, and the subscribers
-// of a channel are counted on all of them. Patterns and names of channels are those of this node.
+// PUBLISH, SUBSCRIBE and their variants. Messages reach all connected nodes.
+// Patterns and names of channels are those of this node.
 #include <array>
 #include <optional>
 #include <string>
@@ -168,15 +168,25 @@ void channels(Call& call) {
   }
 }
 
+// Clients for Redis Cluster add up the answers of the nodes. With shards, each node counts its own
+// subscribers. Without, it counts all for the sake of other clients, unless it is asked as a
+// replica.
 template <Space space>
 void numsub(Call& call) {
   const PubSub& pubsub = call.server.pubsub();
+  const auto subscribers = [&](std::string_view channel) -> std::size_t {
+    if (call.server.shard().served() != nullptr) {
+      return pubsub.listeners(space, channel);
+    }
+    return call.session.client.known_member_changes
+               ? 0
+               : pubsub.listeners(space, channel) + pubsub.elsewhere(space, channel);
+  };
   const auto channels = call.args.subspan(2);
   call.reply.array(2 * channels.size());
   for (const std::string_view channel : channels) {
     call.reply.bulk(channel);
-    call.reply.integer(static_cast<std::int64_t>(pubsub.listeners(space, channel) +
-                                                 pubsub.elsewhere(space, channel)));
+    call.reply.integer(static_cast<std::int64_t>(subscribers(channel)));
   }
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "server/replica/master_choice.h"
 #include "server/resp/cluster_nodes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/help.h"
@@ -15,7 +16,8 @@ namespace {
 
 using SentinelFields = std::vector<std::pair<std::string_view, std::string>>;
 
-// Answers an error if the cluster has shards, or if the command names another cluster.
+// Answers an error if the cluster has shards, or if the command names another cluster. Blocks until
+// the replicas know that clients for Sentinel come, because ROLE depends on it.
 std::optional<SentinelView> asked_sentinel_view(const Call& call) {
   const std::string& cluster = call.server.options().cluster_name;
   if (call.server.shard().served() != nullptr) {
@@ -28,7 +30,14 @@ std::optional<SentinelView> asked_sentinel_view(const Call& call) {
                      "' (kvd --cluster)");
     return std::nullopt;
   }
-  return call.server.sentinel().ask();
+  replica::MasterChoice& choice = call.server.backend().replica().master_choice();
+  if (choice.note_sentinel_client()) {
+    call.server.backend().want_tick(0);
+  }
+  if (waits_for_members(call, choice.awaits_confirmation(call.server.backend().now()))) {
+    return std::nullopt;
+  }
+  return call.server.sentinel().view();
 }
 
 SentinelFields fields_of(const SentinelNode& node, std::string name, std::string flags) {
@@ -54,20 +63,12 @@ void reply_sentinel_list(const Call& call, const std::vector<SentinelFields>& li
   }
 }
 
-std::vector<SentinelNode> nodes_except(const SentinelView& view, std::uint64_t node) {
-  std::vector<SentinelNode> others = view.nodes;
-  std::erase_if(others, [&](const SentinelNode& one) { return one.node == node; });
-  return others;
-}
-
 SentinelFields master_fields(const Call& call, const SentinelView& view,
                              const SentinelNode& master) {
-  const std::size_t other_sentinels =
-      nodes_except(view, call.server.backend().replica().node()).size();
   SentinelFields fields = fields_of(master, call.server.options().cluster_name, "master");
   fields.insert(fields.end(), {{"role-reported", "master"},
-                               {"num-slaves", std::to_string(view.nodes.size() - 1)},
-                               {"num-other-sentinels", std::to_string(other_sentinels)},
+                               {"num-slaves", std::to_string(view.replicas.size())},
+                               {"num-other-sentinels", std::to_string(view.sentinels.size())},
                                {"quorum", "1"}});
   return fields;
 }
@@ -111,7 +112,7 @@ void sentinel_replicas(Call& call) {
   }
   std::vector<SentinelFields> replicas;
   if (const auto& master = view->master) {
-    for (const SentinelNode& node : nodes_except(*view, master->node)) {
+    for (const SentinelNode& node : view->replicas) {
       SentinelFields& fields = replicas.emplace_back(
           fields_of(node, node.host + ":" + std::to_string(node.port), "slave"));
       fields.insert(fields.end(), {{"role-reported", "slave"},
@@ -130,7 +131,7 @@ void sentinel_sentinels(Call& call) {
     return;
   }
   std::vector<SentinelFields> sentinels;
-  for (const SentinelNode& node : nodes_except(*view, call.server.backend().replica().node())) {
+  for (const SentinelNode& node : view->sentinels) {
     sentinels.push_back(fields_of(node, cluster_id(node.node), "sentinel"));
   }
   reply_sentinel_list(call, sentinels);

@@ -25,12 +25,22 @@ void lastsave(Call& call) {
   call.reply.integer(static_cast<std::int64_t>(call.server.backend().facts().durable_until_unix_s));
 }
 
-// Every node takes writes, and none follows another.
+// Every node takes writes. But clients for Sentinel check the role of the node that they have got.
 void role(Call& call) {
   Backend& backend = call.server.backend();
+  const auto offset = static_cast<std::int64_t>(backend.replica().view(backend.now()).log_position);
+  if (const auto master = call.server.sentinel().followed_master()) {
+    call.reply.array(5);
+    call.reply.bulk("slave");
+    call.reply.bulk(master->host);
+    call.reply.integer(master->port);
+    call.reply.bulk("connected");
+    call.reply.integer(offset);
+    return;
+  }
   call.reply.array(3);
   call.reply.bulk("master");
-  call.reply.integer(static_cast<std::int64_t>(backend.replica().view(backend.now()).log_position));
+  call.reply.integer(offset);
   call.reply.array(0);
 }
 

@@ -149,7 +149,7 @@ bool passes_busy_script(Session& session, const CommandInfo& info) {
 }
 
 bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
-  if (!session.client.known_member_changes && session.server().shard().served() == nullptr) {
+  if (!session.server().is_cluster()) {
     return true;
   }
   const std::string error = redirection_of(session, info, args);
@@ -158,7 +158,11 @@ bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
     session.reply().error(error);
     info.name == "exec" ? session.multi().reset() : session.multi().abort();
   }
-  return error.empty();
+  // A later part of the pipeline must not run here, before the part that the client sends again.
+  if (session.client.is_sent_away && session.input().upcoming().empty() && !session.is_blocked()) {
+    session.close();
+  }
+  return error.empty() && !session.is_blocked();
 }
 
 bool passes_data_bound(Session& session, const CommandInfo& info) {

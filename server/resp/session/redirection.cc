@@ -38,12 +38,17 @@ std::string moved_to(shard::Slot slot, const ClusterNode& node) {
   return "MOVED " + std::to_string(slot) + " " + node.host + ":" + std::to_string(node.port);
 }
 
+// Blocks the client while the new owner of the slot lacks the plan, or this node's earlier writes.
 std::string redirection_to_owner(Session& session, shard::Slot slot) {
   Server& server = session.server();
   const shard::Route* const owner = route_of(server.backend().replica().shards().routes(), slot);
   if (owner == nullptr) {
     return "CLUSTERDOWN Hash slot not served: this node knows no shard that owns slot " +
            std::to_string(slot) + "; see `kvctl shard status`";
+  }
+  if (owner->awaits_member(Fitness::behind)) {
+    session.block(BlockReason::node_busy);
+    return {};
   }
   const auto nodes = nodes_of(*owner, server, session);
   if (nodes.empty() || !nodes.front().is_ready) {
@@ -53,12 +58,33 @@ std::string redirection_to_owner(Session& session, shard::Slot slot) {
   return moved_to(slot, nodes.front());
 }
 
+ClusterNode master_of_own_shard(Session& session) {
+  for (ClusterShard& shard : cluster_shards(session.server(), session)) {
+    if (std::ranges::any_of(shard.nodes, &ClusterNode::is_asked)) {
+      return std::move(shard.nodes.front());
+    }
+  }
+  return cluster_nodes(session.server(), session).front();
+}
+
 // Some clients refresh their list of nodes only after MOVED, and would wait for a dead node for
-// ever. So each READONLY connection is redirected once after a member has changed.
-bool needs_new_members(Session& session) {
+// ever. So each READONLY connection is redirected once after a member has changed. The client sends
+// that command again behind its other ones, so it must be a read and no part of a pipeline.
+bool needs_new_members(Session& session, const CommandInfo& info) {
   auto& known = session.client.known_member_changes;
   const std::uint64_t changes = session.server().cluster_watch().member_changes();
-  return known && !session.multi().is_open() && std::exchange(known, changes) != changes;
+  return known && info.has(flag::readonly) && !session.multi().is_open() &&
+         session.input().has_one_request() && std::exchange(known, changes) != changes;
+}
+
+// A client leaves a node with a full disk only after MOVED. Deletes run here, because they make
+// room.
+bool needs_other_disk(Session& session, const CommandInfo& info) {
+  const bool needs_room = info.has(flag::blocking) ||
+                          ((info.has(flag::write) || runs_scripts(info)) && !frees_room(info));
+  return needs_room && session.proxy() == nullptr && session.server().is_cluster() &&
+         !session.server().backend().replica().has_room_to_grow() &&
+         !master_of_own_shard(session).is_asked;
 }
 
 }  // namespace
@@ -75,18 +101,18 @@ std::string redirection_of(Session& session, const CommandInfo& info, Args args)
   if (!slot.first) {
     return {};
   }
-  const replica::ServedSlots* const served = session.server().shard().served();
-  if (served == nullptr) {
-    return needs_new_members(session)
-               ? moved_to(*slot.first, cluster_nodes(session.server(), session).front())
-               : "";
+  if (const replica::ServedSlots* served = session.server().shard().served()) {
+    // Also within one shard, because a later split would break the application.
+    if (slot.has_several) {
+      return "CROSSSLOT Keys in request don't hash to the same slot";
+    }
+    if (!served->slots.contains(*slot.first)) {
+      return redirection_to_owner(session, *slot.first);
+    }
   }
-  // Also within one shard, because a later split would break the application.
-  if (slot.has_several) {
-    return "CROSSSLOT Keys in request don't hash to the same slot";
-  }
-  return !served->slots.contains(*slot.first) || needs_new_members(session)
-             ? redirection_to_owner(session, *slot.first)
+  session.client.is_sent_away = session.client.is_sent_away || needs_other_disk(session, info);
+  return session.client.is_sent_away || needs_new_members(session, info)
+             ? moved_to(*slot.first, master_of_own_shard(session))
              : "";
 }
 

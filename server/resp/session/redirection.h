@@ -7,8 +7,8 @@
 
 namespace starling::resp {
 
-// MOVED, CROSSSLOT or CLUSTERDOWN; empty if the request may run here. This looks at the keys that
-// the arguments name. The guard of the transaction sees all others.
+// MOVED, CROSSSLOT or CLUSTERDOWN; empty if the request may run here, or has blocked. This looks at
+// the keys that the arguments name. The guard of the transaction sees all others.
 [[nodiscard]] std::string redirection_of(Session& session, const CommandInfo& info, Args args);
 
 }  // namespace starling::resp

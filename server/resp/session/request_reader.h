@@ -32,6 +32,10 @@ class RequestReader {
   [[nodiscard]] std::string_view upcoming() const {
     return parser_.at_boundary() ? unparsed() : std::string_view();
   }
+  // True if the buffer has had no request but the current one.
+  [[nodiscard]] bool has_one_request() const {
+    return parsed_ == buffer_.size() && parsed_ == parser_.consumed();
+  }
   [[nodiscard]] bool has_tls_handshake() const { return upcoming().starts_with(tls_handshake); }
 
   [[nodiscard]] Status next() {

@@ -32,6 +32,7 @@ struct ClientSettings {
   bool no_evict = false;
   bool no_touch = false;
   bool awaits_shutdown = false;  // it has sent SHUTDOWN
+  bool is_sent_away = false;     // a write got MOVED because the disk is full
   // After READONLY: Server::member_changes() when the client learned the nodes of the cluster.
   std::optional<std::uint64_t> known_member_changes;
 };

@@ -1,0 +1,25 @@
+// How well a node can serve clients (R14.1).
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+namespace starling {
+
+// The best comes first. The numbers are part of the peer protocol.
+enum class Fitness : std::uint8_t {
+  fit = 1,
+  behind = 2,        // it lacks writes that another member has had for a while
+  cannot_store = 3,  // its disk is full or hangs
+  silent = 4,        // it is connected, but sends nothing. Only another node can tell
+  not_serving = 5,   // it refuses clients, or it is not connected
+};
+
+[[nodiscard]] constexpr std::string_view name_of(Fitness fitness) {
+  constexpr std::array names{"fit", "behind", "cannot_store", "silent", "not_serving"};
+  return names[static_cast<std::size_t>(fitness) - 1];
+}
+
+}  // namespace starling
