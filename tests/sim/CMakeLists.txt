@@ -50,6 +50,7 @@ starling_library(starling_simulator
     scenarios/evictions.cc
     scenarios/expiry.cc
     scenarios/feeds.cc
+    scenarios/fitness.cc
     scenarios/formats.cc
     scenarios/catching_up.cc
     scenarios/clocks.cc

@@ -34,6 +34,7 @@ replica::Config random_config(std::size_t index, std::size_t count, Random& rand
   config.name = "n" + std::to_string(index);
   config.peer_address = config.name + ":7002";
   config.client_address = config.name + ":7001";
+  config.resp_address = config.name + ":6379";
   if (index > 0) {
     config.join = {"n0:7002"};
     if (random.chance(0.3)) {

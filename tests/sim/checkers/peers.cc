@@ -57,6 +57,52 @@ class KeepsPromisedTime final : public Checker {
   std::map<Origin, std::pair<std::uint64_t, Hlc>> promises_;  // the own ops so far, and the time
 };
 
+class FitNodesKeepUp final : public Checker {
+ public:
+  FitNodesKeepUp() : Checker("I13", "a fit node is ready, and waits for no member's writes") {}
+
+  void looked(NodeHistory& node, const replica::View& view, const Config&) override {
+    if (view.fitness != Fitness::fit) {
+      return;
+    }
+    checked();
+    if (!view.not_ready.empty()) {
+      complain(node.name + " is fit, but not ready: " + view.not_ready.front().text);
+    }
+    const bool refuses_entries = std::ranges::any_of(view.degraded, [](const auto& problem) {
+      return problem.text.contains("are not accepted");
+    });
+    for (const replica::PeerView& peer : view.peers) {
+      if (peer.fitness < Fitness::silent && peer.ahead_ops > 0 && peer.stall.inbound_ms > 3000 &&
+          !refuses_entries) {
+        complain(node.name + " is fit, but has waited long for writes of " + peer.name);
+      }
+    }
+  }
+};
+
+class NameOneMaster final : public Checker {
+ public:
+  NameOneMaster() : Checker("I13", "finally all nodes name the same master") {}
+
+  void said(NodeHistory& node, const wire::PeerMessage& message) override {
+    if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&message)) {
+      masters_[node.self.node] = heartbeat->standing.value().master;
+    }
+  }
+  void finally(NodeHistory& node, const replica::View& view) override {
+    checked();
+    for (const replica::PeerView& peer : view.peers) {
+      if (peer.connected && masters_[peer.node] != masters_[view.node]) {
+        complain(node.name + " and " + peer.name + " name different masters");
+      }
+    }
+  }
+
+ private:
+  std::map<std::uint64_t, std::uint64_t> masters_;  // in the latest heartbeat of each node
+};
+
 class BoundedMemory final : public Checker {
  public:
   BoundedMemory() : Checker("I8", "the hold buffer stays within its bound") {}
@@ -196,6 +242,8 @@ Checkers checkers_of_peers() {
   Checkers all;
   all.push_back(std::make_unique<EqualDigests>());
   all.push_back(std::make_unique<KeepsPromisedTime>());
+  all.push_back(std::make_unique<FitNodesKeepUp>());
+  all.push_back(std::make_unique<NameOneMaster>());
   all.push_back(std::make_unique<BoundedMemory>());
   all.push_back(std::make_unique<BoundedLinks>());
   all.push_back(std::make_unique<BoundedWaiting>());

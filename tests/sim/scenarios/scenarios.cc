@@ -516,6 +516,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_formats(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_slow_links(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_catching_up(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_fitness(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_preloads(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_waiting(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_keys(), std::back_inserter(list));

@@ -46,6 +46,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_formats();
 [[nodiscard]] std::span<const Scenario> scenarios_of_slow_links();
 [[nodiscard]] std::span<const Scenario> scenarios_of_catching_up();
+[[nodiscard]] std::span<const Scenario> scenarios_of_fitness();
 [[nodiscard]] std::span<const Scenario> scenarios_of_waiting();
 [[nodiscard]] std::span<const Scenario> scenarios_of_preloads();
 [[nodiscard]] std::span<const Scenario> scenarios_of_voters();

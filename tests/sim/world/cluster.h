@@ -81,6 +81,9 @@ class Cluster final : private Endpoints {
   [[nodiscard]] replica::Config& config(std::size_t node) { return nodes_[node]->config; }
   [[nodiscard]] NodeClock& clock(std::size_t node) { return nodes_[node]->clock; }
   [[nodiscard]] replica::View view(std::size_t node) const;
+  [[nodiscard]] wire::Standing standing(std::size_t node) {
+    return nodes_[node]->replica->standing(now(*nodes_[node]));
+  }
   [[nodiscard]] std::uint64_t ticks(std::size_t node) const { return nodes_[node]->ticks; }
   // The node crashes at its n-th step from now on, between any two effects.
   void crash_at_step(std::size_t node, std::uint64_t steps, bool power);
