@@ -1,13 +1,16 @@
 """Clients for Redis Sentinel, unmodified, with the Redis ports of the nodes as their Sentinels."""
 
 import contextlib
+import signal
+import subprocess
 
 from certificates import Authority
-from harness import check, check_contains, check_equal, count_up, cut_off, eventually, need_redis_py
+from harness import PATIENCE, check, check_contains, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
 from node_client_scenarios import installed
 from resp_client import NIL_ARRAY, Connection
 from shards import ShardedCluster, ask
 from strong_library_scenarios import Cluster, Phase, need_library
+from unfit_nodes import full_disk, prepare_for_disk_faults
 
 NAME = "starling"  # of the cluster
 
@@ -31,7 +34,7 @@ def ports_in(reply):
 
 
 def scenario_nodes_name_one_master_and_announce_a_change(lab):
-    """all nodes name the first member, announce its loss and its return once, and a partitioned node names itself"""
+    """all nodes name the first member, announce its loss once, and keep the new master when it returns"""
     a, b, c = lab.cluster("a", "b", "c")
     await_master(a, a, b, c)
     eventually(lambda: ports_in(ask(c, "SENTINEL", "REPLICAS", NAME)) == [address_of(b)[1], address_of(c)[1]], "the replicas are b and c")
@@ -40,14 +43,75 @@ def scenario_nodes_name_one_master_and_announce_a_change(lab):
     check_contains(ask(b, "SENTINEL", "MASTER", "mymaster")[1], b"'starling' (kvd --cluster)", "the error for another name")
     check_contains(ask(b, "SENTINEL", "FAILOVER", NAME)[1], b"choose the master themselves", "SENTINEL FAILOVER")
     with contextlib.closing(Connection(c.doors["resp"], 2)) as subscriber:
-        subscriber.ask(b"SUBSCRIBE", b"+switch-master")
-        for change, old, new in (a.kill, a, b), (a.start, b, a):
-            change()
-            check_equal(subscriber.read()[2].split(), [NAME.encode(), *words_for(old), *words_for(new)], "+switch-master")
-    eventually(lambda: count_up(a) == 2, "a is back")
-    with cut_off(a):
-        await_master(a, a)
-        await_master(b, b, c)
+        subscriber.ask(b"PSUBSCRIBE", b"+*")
+        a.kill()
+        old, new = (b" ".join(words_for(node)) for node in (a, b))
+        events = (subscriber.read()[2:] for _ in range(9))
+        about_a = (event for event in events if old in event[1].partition(b" @ ")[0])
+        check_equal(next(about_a), [b"+sdown", b"master starling " + old], "the first event of a lost master")
+        check_equal(next(about_a), [b"+switch-master", b"starling %b %b" % (old, new)], "the second one")
+        a.start()
+        check_equal(next(about_a), [b"+slave", b"slave %b %b @ starling %b" % (a.doors["resp"].encode(), old, new)], "its return")
+    await_master(b, a, b, c)
+
+
+def scenario_role_is_slave_only_for_clients_of_sentinel(lab):
+    """every node has the role master until a client asks for a master; from that answer on, the listed replicas have the role slave"""
+    a, b, c = nodes = lab.cluster("a", "b", "c")
+    check_equal([ask(node, "ROLE")[0] for node in nodes], [b"master"] * 3, "the roles without Sentinel")
+    eventually(lambda: len(ask(c, "SENTINEL", "REPLICAS", NAME)) == 2, "the replicas are b and c")
+    host, port = address_of(a)
+    check_equal([ask(node, "ROLE")[:4] for node in (b, c)], [[b"slave", host.encode(), port, b"connected"]] * 2, "the replicas")
+    check_equal((ask(a, "ROLE")[0], ask(b, "INCR", "n")), (b"master", 1), "the role of the master, and a write at a replica")
+
+
+def scenario_predis(lab):
+    """Predis in its default setup writes at the master and reads at a replica"""
+    need_library(["php", "-r", "require 'Predis/autoload.php';"], "php-predis")
+    program = """require 'Predis/autoload.php';
+        $client = new Predis\\Client(array_slice($argv, 2), ['replication' => 'sentinel', 'service' => 'starling']);
+        $answer = $argv[1] == 'set' ? $client->set('k', 'v') : $client->get('k');
+        echo $answer, ' ', $client->getConnection()->getCurrent();"""
+    a, b, c = nodes = lab.cluster("a", "b", "c")
+
+    def run(command):
+        sentinels = [f"tcp://{node.doors['resp']}" for node in nodes]
+        return subprocess.check_output(["php", "-r", program, command, *sentinels], text=True, timeout=PATIENCE)
+
+    check_equal(run("set"), f"OK {a.doors['resp']}", "a write, and its node")
+    a.wait_converged()
+    check(run("get") in [f"v {node.doors['resp']}" for node in (b, c)], "a read goes to a replica")
+
+
+def scenario_node_redis_leaves_a_hung_master(lab):
+    """node-redis moves on when the master hangs, although that node was its first Sentinel"""
+    program = installed() / "sentinel.mjs"
+    a, b, c = nodes = lab.cluster("a", "b", "c")
+    await_master(a, *nodes)
+    with Phase(lab, "faults") as phase:
+        phase.start("node", program, "node-redis", NAME, *(node.doors["resp"] for node in nodes))
+        phase.wait(lambda: phase.counts("wrote")["a"] > 0, "node-redis writes at a")
+        phase.wait(lambda: ask(b, "PUBSUB", "NUMPAT") > 0, "node-redis listens to b")
+        freeze(a.process)
+        phase.wait(lambda: phase.counts("wrote")["b"] > 0, "node-redis writes at b")
+    a.process.send_signal(signal.SIGCONT)
+
+
+def scenario_redis_py_leaves_a_full_master(lab):
+    """a client that is connected to the master, and listens to no events, moves on when that disk is full"""
+    redis = need_redis_py()
+    a = prepare_for_disk_faults(lab, "a").start()
+    nodes = [a, *(lab.node(name, join=[a]) for name in "bc")]
+    client = redis.Sentinel([address_of(node) for node in nodes]).master_for(NAME)
+    check_equal((client.incr("n"), client.info()["node_name"]), (1, "a"), "a write, and its node")
+    a.wait_converged()
+
+    def increment():
+        with contextlib.suppress(redis.ResponseError, redis.ConnectionError):
+            return client.incr("n")
+
+    with full_disk(a):
+        check_equal((eventually(increment, "a write succeeds"), client.info()["node_name"]), (2, "b"), "the next write, and its node")
 
 
 def scenario_with_strong_keys_redis_py_follows_the_leader(lab):
@@ -93,13 +157,13 @@ def scenario_redis_py_with_tls_and_a_login(lab):
 
 
 def scenario_ioredis(lab):
-    """ioredis moves to the next node when the master is killed, and back when its return is announced"""
+    """ioredis moves to the next node when the master is killed, and again when the master is cut off"""
     program = installed() / "sentinel.mjs"
     a, b, c = lab.cluster("a", "b", "c")
     await_master(a, a, b, c)
     with Phase(lab, "faults") as phase:
-        phase.start("node", program, NAME, c.doors["resp"], b.doors["resp"])
-        for change, master in (lambda: None, a), (a.kill, b), (a.start, a):
+        phase.start("node", program, "ioredis", NAME, c.doors["resp"], b.doors["resp"])
+        for change, master in (lambda: None, a), (a.kill, b), (a.start, b), (lambda: b.ok("partition"), a):
             change()
             phase.wait(lambda: phase.events("wrote")[-5:] == [[master.name]] * 5, f"ioredis writes at {master.name}")
 
@@ -109,7 +173,7 @@ def scenario_ioredis_during_an_election(lab):
     program = installed() / "sentinel.mjs"
     cluster = Cluster(lab, "--db", "0")
     with Phase(lab, "faults") as phase:
-        phase.start("node", program, NAME, *(node.doors["resp"] for node in cluster.voters))
+        phase.start("node", program, "ioredis", NAME, *(node.doors["resp"] for node in cluster.voters))
         phase.wait_for_more("wrote")
         eventually(cluster.leader, "the voters have a leader").kill()
         leader = eventually(cluster.leader, "the others elect a leader")

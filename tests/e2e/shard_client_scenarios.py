@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import itertools
+import json
 import re
 import subprocess
 
@@ -10,6 +11,7 @@ from failover_scenarios import CLUSTER_PROGRAMS, ClusterClient, clients_of, prox
 from harness import (
     HANG_TIMEOUT, Failed, check, check_contains, check_equal, check_in_time, count_up, eventually, free_address, need_program,
 )  # fmt: skip
+from node_client_scenarios import installed
 from redis_tools_scenarios import cli_ok, port_of
 from shards import SLOTS, ShardedCluster, ask, count_ready, error_of, key_in, problems_of
 
@@ -141,3 +143,15 @@ def scenario_a_member_dies_behind_a_proxy(lab):
     members[0].start().wait_converged()
     kept = {element.decode() for node, key in zip((first, members[1]), keys, strict=True) for element in ask(node, "SMEMBERS", key)}
     check_equal([each for client in clients for each in client.acknowledged if each not in kept], [], "acknowledged writes that are lost")
+
+
+def check_socket_io(seed):
+    output = subprocess.check_output(["node", installed() / "socket_io.mjs", seed.doors["resp"]], text=True, timeout=HANG_TIMEOUT)
+    clients = "ioredis", "ioredis-sharded", "node-redis", "node-redis-sharded"
+    check_equal([json.loads(line) for line in output.splitlines()], [[client, 2, ["here"]] for client in clients], "servers and answers")
+
+
+def scenario_socket_io_counts_its_servers(lab):
+    """both Redis adapters of socket.io count two servers with both clients, on two shards and on a cluster without shards"""
+    check_socket_io(ShardedCluster(lab, members=2).nodes[0])
+    check_socket_io(lab.cluster("a", "b", flags=["--redis-cluster"])[0])

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Runs every fault of cluster_faults.py, strong_faults.py and split_faults.py several times on real nodes, and prints a table for each.
+"""Runs every fault of cluster_faults.py, strong_faults.py, split_faults.py and worker_faults.py several times on real nodes, and prints a
+table for each.
 
-  tests/e2e/torture.py [--runs 10] [--keys ordinary|strong|split] [--fault TEXT] [--seed N]
+  tests/e2e/torture.py [--runs 10] [--keys ordinary|strong|split|jobs] [--fault TEXT] [--seed N]
 
 `./dev torture` builds what it needs first
 """
@@ -19,6 +20,7 @@ import cluster_faults  # noqa: E402
 import harness  # noqa: E402
 import split_faults  # noqa: E402
 import strong_faults  # noqa: E402
+import worker_faults  # noqa: E402
 
 STRONG_ROUNDS = 3  # faults in one run
 
@@ -50,10 +52,12 @@ def strong_cells(runs):
 ORDINARY_COLUMNS = ["Fault", "Runs", "Answered writes", "Lost, diverged or resurrected"]
 STRONG_COLUMNS = ["Fault, with strong keys", "Runs", "Answered", "Unknown", "Refused", "Locks granted", "First answer after a kill", "Violations"]
 SPLIT_COLUMNS = ["Fault, at each step of a split", "Runs", "Answered writes", "Lost, doubled or in the wrong shard"]
+JOB_COLUMNS = ["Fault, at each node of a job queue", "Runs", "Acknowledged jobs", "Lost or run twice"]
 TABLES = {
     "ordinary": (cluster_faults.FAULTS, cluster_faults.run, ORDINARY_COLUMNS, ordinary_cells),
     "strong": (strong_faults.FAULTS, run_strong, STRONG_COLUMNS, strong_cells),
     "split": (split_faults.FAULTS, split_faults.run, SPLIT_COLUMNS, ordinary_cells),
+    "jobs": (worker_faults.FAULTS, worker_faults.run, JOB_COLUMNS, ordinary_cells),
 }
 
 
@@ -80,7 +84,7 @@ def print_table(keys, faults, seeds):
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--runs", type=int, default=10, help="of each fault (default: %(default)s)")
-    parser.add_argument("--keys", choices=TABLES, help="only the faults with these keys, or those during a split")
+    parser.add_argument("--keys", choices=TABLES, help="only the faults with these keys, those during a split, or those of a job queue")
     parser.add_argument("--fault", default="", metavar="TEXT", help="only those whose name contains it")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 30))
     options = parser.parse_args()

@@ -12,12 +12,15 @@ import subprocess
 import threading
 import time
 
+from balancer import balancer
 from format_scenarios import disk_format
 from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
 from recovery_scenarios import check_rebuild
 from redis_contents import Door, check_same, contents
 from rewrite_scenarios import rewrite
 from servers import Redis
+from shards import ask, count_ready, key_in
+from strong_library_scenarios import Phase, check_jobs, node_application
 
 OLD, NEW = pathlib.Path(os.environ.get("STARLING_OLD_BIN", BIN)), BIN
 FLAGS = ("--checkpoint-bytes", "256K", "--log-budget", "1MiB")
@@ -149,10 +152,53 @@ def scenario_rolling_upgrade(lab):
         check_equal(said, b"hello\n", "the answer to the old kvctl")
 
 
+def has_strong_keys(version):
+    return subprocess.run([version / "kvctl", "help", "strong"], capture_output=True, timeout=PATIENCE).returncode == 0
+
+
+def scenario_rolling_upgrade_under_bullmq(lab):
+    """three voters are upgraded in turn under BullMQ on strong keys, with connections at all nodes, and every acknowledged job runs"""
+    a = new_node(lab, "a", OLD)
+    if not has_strong_keys(OLD):
+        raise SkipAnywhere("the older version has no strong keys")
+    nodes = [a, new_node(lab, "b", OLD, a), new_node(lab, "c", OLD, a)]
+    converge(*nodes)
+    a.ok("strong", "add", "--prefix", "bull:", "--voters", "a,b,c", "--wait", "--timeout", f"{PATIENCE}s")
+    with balancer([node.doors["resp"] for node in nodes]) as address, Phase(lab, "faults") as phase:
+        application = phase.start(*node_application("bullmq"), address, phase.name, "Infinity")
+        for node in random.sample(nodes, len(nodes)):
+            phase.wait_for_more("ran", 100)
+            node.stop()
+            phase.wait_for_more("ran", 100)
+            start(node, NEW)
+            eventually(lambda: count_up(node) == 2, f"{node.name} sees the others")
+        phase.wait_for_more("ran", 100)
+        application.stdin.close()
+        application.stdin = None
+        phase.wait(lambda: phase.events("end"), "the application makes its last call")
+        check_jobs(phase)
+        return f"{len(phase.events('accepted'))} jobs, {len(phase.events('error'))} errors"
+
+
+def scenario_shards_of_both_versions(lab):
+    """old and new nodes of two shards route to each other, also while a shard with members of both versions is split"""
+    if not has_strong_keys(OLD):
+        raise SkipAnywhere("the older version has no shards")
+    a = start(lab.prepare("a", "--shard", "s1", "--slots", "0-8191"), NEW)
+    c = start(lab.prepare("c", "--shard", "s2", "--slots", "8192-16383", "--meet", a.doors["peer"]), OLD)
+    nodes = [a, new_node(lab, "b", OLD, a), c, new_node(lab, "d", NEW, c)]
+    key = key_in(range(4096, 8192))
+    a.ok("set", key, "moves")
+    a.ok("shard", "split", "s1", "--new", "s3", "--slots", "4096-8191", "--members", "b", "--timeout", f"{PATIENCE}s")
+    for node in nodes:
+        eventually(lambda: count_ready(node) == 4 and len(ask(node, "CLUSTER", "SLOTS")) == 3, f"{node.name} knows three shards")
+        check_equal(node.ok("get", key), "moves", f"the moved key through {node.name}")
+
+
 def scenario_strong_keys_after_upgrade(lab):
     """strong keys are refused with a reason until the last member is upgraded; then the old kvd refuses the directory"""
     a = new_node(lab, "a", NEW)
-    if subprocess.run([OLD / "kvctl", "help", "strong"], capture_output=True, timeout=PATIENCE).returncode == 0:
+    if has_strong_keys(OLD):
         raise SkipAnywhere("the older version has strong keys")
     b, c = new_node(lab, "b", NEW, a), new_node(lab, "c", OLD, a)
     c.ok("incr", "lock:id")
