@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.instance }} serves no clients'
-          description: 'Its page /readyz names the reason: a start, a full disk, a failed checkpoint or corrupt data.'
+          description: 'Its page /readyz names the reason: a start, missing writes, a full or hung disk, a failed checkpoint or corrupt data.'
       - alert: StarlingMemberUnreachable
         expr: starling_peer_connected == 0
         for: 10m

@@ -59,7 +59,7 @@ class KeepsPromisedTime final : public Checker {
 
 class FitNodesKeepUp final : public Checker {
  public:
-  FitNodesKeepUp() : Checker("I13", "a fit node is ready, and waits for no member's writes") {}
+  FitNodesKeepUp() : Checker("I14", "a fit node is ready, and waits for no member's writes") {}
 
   void looked(NodeHistory& node, const replica::View& view, const Config&) override {
     if (view.fitness != Fitness::fit) {
@@ -83,7 +83,7 @@ class FitNodesKeepUp final : public Checker {
 
 class NameOneMaster final : public Checker {
  public:
-  NameOneMaster() : Checker("I13", "finally all nodes name the same master") {}
+  NameOneMaster() : Checker("I14", "finally all nodes name the same master") {}
 
   void said(NodeHistory& node, const wire::PeerMessage& message) override {
     if (const auto* heartbeat = std::get_if<wire::Heartbeat>(&message)) {
