@@ -30,6 +30,7 @@ std::vector<ConnectionId> StrongLinks::current_members() const {
   return current;
 }
 
+// Members of this version deliver the messages in a mark themselves (R10.11).
 void StrongLinks::publish(wire::Message message, bool is_in_mark) {
   Channels& channels = replicator_.channels();
   channels.publish(message.channel, message.text, message.to_shard,

@@ -56,6 +56,22 @@ std::size_t timeout_position(const CommandInfo& info, Args args) {
   return position;
 }
 
+// As in Redis, a client that has waited takes from the key that it is offered.
+void keep_only_key(std::string_view key, const CommandInfo& info, Args args, strong::Words& words) {
+  if (info.name == "blmove" || info.name == "brpoplpush") {
+    return;
+  }
+  const auto keys = key_positions(info, args);
+  const auto first = words.begin() + static_cast<std::ptrdiff_t>(keys.front());
+  *first = key;
+  words.erase(first + 1, first + static_cast<std::ptrdiff_t>(keys.size()));
+  if (info.name.ends_with("mpop")) {
+    words[2] = "1";
+  } else if (info.name == "xreadgroup") {
+    words.resize(keys.front() + 2);  // all its IDs are `>`
+  }
+}
+
 // True if the command needs nothing of this node: `dispatch` would pass it to the leader anyway.
 bool may_go_along(Session& session, const Command* command, Args args) {
   const strong::Settings* const rules = replica_of(session).strong_state().rules();
@@ -239,6 +255,9 @@ void Forwarding::send(const Command& command, Args args) {
       exchange_->is_try = true;
       // A leader of version 0.3.0 knows no tries, and waits for this one millisecond.
       out.request.commands.front()[timeout] = info.name.starts_with("xread") ? "1" : "0.001";
+      if (const ObjectKey* const offered = server.waiters().offered()) {
+        keep_only_key(offered->key.view(), info, args, out.request.commands.front());
+      }
     }
     if (command.on_data && !info.has(flag::blocking) && !out.request.is_watching &&
         !session_.tracking && session_.request().now_us() >= server.pause().until_us) {
