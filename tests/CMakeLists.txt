@@ -340,6 +340,7 @@ add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_
 add_test(NAME e2e_fitness COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # they mostly wait for timeouts
   worker_fault_scenarios fitness_scenarios)
 add_test(NAME e2e_strong COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_scenarios strong_procedure_scenarios)
+add_test(NAME e2e_strong_waits COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 3 strong_wait_scenarios)  # they mostly wait
 add_test(NAME e2e_strong_libraries COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_library_scenarios)
 add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run strong_fault_scenarios)
 add_test(NAME e2e_shards COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # a split mostly waits for seals
@@ -349,20 +350,20 @@ add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios 
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep
 set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
-  e2e_bench_scripts e2e_feed e2e_fitness e2e_shards e2e_strong e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
+  e2e_bench_scripts e2e_feed e2e_fitness e2e_shards e2e_strong e2e_strong_waits e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(e2e_shard_transfers PROPERTIES LABELS e2e TIMEOUT 1500 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_shard_transfers NEEDS kvd kvctl)
 set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
 # Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.
-set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls e2e_shards e2e_strong_faults PROPERTIES RESOURCE_LOCK mounts)
+set_tests_properties(e2e_failover e2e_disk e2e_faults e2e_faults_tls e2e_shards e2e_strong_waits e2e_strong_faults PROPERTIES RESOURCE_LOCK mounts)
 set_tests_properties(e2e_dataset PROPERTIES PROCESSORS 2 TIMEOUT 1800)
 starling_test_target(e2e_doors NEEDS kvd kvctl json_module)
 starling_test_target(e2e_cluster e2e_operation e2e_disk e2e_dataset e2e_redis_clients e2e_tls NEEDS kvd kvctl)
 starling_test_target(e2e_feed NEEDS kvd kvctl example_local_copy live_library_test)
 starling_test_target(e2e_failover e2e_faults e2e_faults_tls e2e_fitness NEEDS kvd kvctl fault_shim)
-starling_test_target(e2e_shards e2e_strong e2e_strong_libraries NEEDS kvd kvctl)
+starling_test_target(e2e_shards e2e_strong e2e_strong_waits e2e_strong_libraries NEEDS kvd kvctl)
 starling_test_target(e2e_strong_faults NEEDS kvd kvctl sim fault_shim)
 starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
 

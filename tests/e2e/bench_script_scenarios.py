@@ -14,6 +14,7 @@ ARGUMENTS = {
     "distant_queues": "--delays 1 --rates 0 --work 1 --jobs 40",
     "eviction": "--keys 20000 --room 4000 --requests 6000 --turnovers 2",
     "feed": "--seconds 0.5 --readers 20 --pairs 1",
+    "job_pickup": "{kvd} {kvd} --jobs 5",
     "json_documents": "--requests 320 --documents 20",
     "large_collections": "--kvd {kvd} --elements 2000 --rounds 1 --only SMEMBERS",
     "large_state": "--keys 20000 --kvd-flag=--checkpoint-age=200",

@@ -5,6 +5,7 @@ import contextlib
 import json
 import re
 import shlex
+import shutil
 import threading
 import time
 
@@ -198,6 +199,19 @@ def check_blocking_pops(*nodes):
     check_equal(Client(nodes[2]).pipeline("BLPOP s:queue 0.05", "BLPOP s:queue 0.05"), [[b"s:queue", b"4"], NIL_ARRAY], "timeouts")
 
 
+def check_offered_key(_, one, other):
+    ask(other, "XGROUP CREATE s:offered g $ MKSTREAM")
+    ask(other, "XGROUP CREATE s:idle g $ MKSTREAM")
+    for line, push, reply in [("BLPOP s:text s:pushed 0", "RPUSH s:pushed x", [b"s:pushed", b"x"]),
+                              ("BLMPOP 0 2 s:text s:pushed LEFT COUNT 2", "RPUSH s:pushed x y", [b"s:pushed", [b"x", b"y"]]),
+                              ("XREADGROUP GROUP g ann BLOCK 0 STREAMS s:idle s:offered > >", "XADD s:offered 1-1 f v",
+                               [[b"s:offered", [[b"1-1", [b"f", b"v"]]]]])]:
+        ask(other, "DEL s:text")
+        client, _ = blocked(one, line)
+        Client(other).pipeline("SET s:text v", push)
+        check_equal(client.reply(), reply, f"{line}, after its first key has got another type")
+
+
 def check_consumer_group(_, one, other):
     ask(other, "XGROUP CREATE s:stream g $ MKSTREAM")
     client, _ = blocked(one, "XREADGROUP GROUP g ann BLOCK 0 STREAMS s:stream >")
@@ -241,6 +255,30 @@ def check_tracking(leader, one, other):
         check_equal(client("PING"), (b"+", b"PONG"), "the next message")
 
 
+def check_tracking_of_scripts(leader, one, other):
+    for node in leader, one:
+        client = Client(node, 3)
+        client.pipeline("MSET s:current s:price s:price 10", "CLIENT TRACKING ON")
+        check_equal(client.pipeline("EVAL_RO \"return redis.call('GET', redis.call('GET', KEYS[1]))\" 1 s:current", "PING"),
+                    [b"10", (b"+", b"PONG")], "a script with an undeclared key, and no invalidation")
+        ask(other, "INCR s:price")
+        check_equal(client.read(), (b">", [b"invalidate", [b"s:price"]]), f"the invalidation at {node.name}")
+        reply = client("EVAL \"local old = redis.call('GET', 's:price') redis.call('DEL', 's:price') return old\" 0")
+        check_equal([reply, client.read()], [b"11", (b">", [b"invalidate", [b"s:price"]])], "a key that has changed before the reply")
+
+
+def check_large_message(*nodes):
+    subscribers = [Client(node) for node in nodes]
+    for client in subscribers:
+        client("SUBSCRIBE large")
+    eventually(lambda: all(ask(node, "PUBSUB NUMSUB large")[1] == len(nodes) for node in nodes), "the subscriptions are known")
+    script = "redis.call('INCR', 's:large') for i = 1, 2 do redis.call('PUBLISH', 'large', string.rep('x', ARGV[1])) end"
+    for size in 5 << 20, 1 << 20, 1:  # the first two messages do not fit into a mark
+        check_equal(ask(nodes[1], f'EVAL "{script}" 0 {size}'), None, "the script")
+        for client in subscribers:
+            check_equal([len(client.read()[2]) for _ in range(2)], [size, size], "the sizes of the messages")
+
+
 def check_events(*nodes):
     subscribers = [Client(node) for node in nodes]
     for client in subscribers:
@@ -269,8 +307,8 @@ def scenario_requests(lab):
     """followers serve strong keys by both protocols: pipelines, transactions, scripts, blocking commands, TTLs, tracking and events"""
     nodes = add_rule(lab.cluster("a", "b", "c"))
     for step in (check_ids, check_kvctl, check_pipeline, check_mixed_requests, check_watch, check_scripts, check_long_script,
-                 check_blocking_pops, check_consumer_group, check_unblock, check_disconnect, check_ttl, check_tracking, check_events,
-                 check_flush):
+                 check_blocking_pops, check_offered_key, check_consumer_group, check_unblock, check_disconnect, check_ttl, check_tracking,
+                 check_tracking_of_scripts, check_large_message, check_events, check_flush):
         step(*nodes)
     nodes[0].wait_converged()
     nodes[0].ok("verify")
@@ -377,6 +415,36 @@ def scenario_handover(lab):
     for node, client in zip(others, waiting):
         ask(others[0], f"RPUSH s:for-{node.name} job")
         check_equal(client.reply()[1], b"job", f"the element for the client of {node.name}")
+
+
+def scenario_rolled_back_voter(lab):
+    """a voter on an old copy of its directory stops serving, gives no ID twice, and is replaced as its message says"""
+    leader, restored, lagging = add_rule(lab.cluster("a", "b", "c"))
+    restored.stop()
+    shutil.copytree(restored.data, lab.path / "copy")
+    restored.start()
+    lagging.kill()
+    eventually(lambda: ask(leader, "EXISTS s:id") == 0, "two voters serve")
+    check_equal(ask(leader, "INCR s:id"), 1, "the first ID")
+    restored.kill()
+    shutil.rmtree(restored.data)
+    (lab.path / "copy").rename(restored.data)
+    restored.launch()
+    eventually(lambda: "old copy of its directory" in restored.log(), "the voter notices the rollback")
+    check(not restored.is_ready(), "the voter is ready")
+    leader.kill()
+    lagging.start()
+    check_contains(ask(lagging, "INCR s:id"), "CLUSTERDOWN", "a write without the only voter that has the ID")
+    leader.start()
+    leader_first([leader, lagging])
+
+    restored.stop()
+    shutil.rmtree(restored.data)
+    restored.join = [leader.doors["peer"]]
+    restored.start()
+    eventually(lambda: leader.kvctl("strong", "voters", "a", "b", "c").returncode == 0, "the new node is a voter")
+    leader.ok("forget", restored.name)
+    check_equal(ask(restored, "INCR s:id"), 2, "the second ID")
 
 
 def advice_of(node):

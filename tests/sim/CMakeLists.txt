@@ -64,6 +64,7 @@ starling_library(starling_simulator
     scenarios/states.cc
     scenarios/strong_members.cc
     scenarios/strong_requests.cc
+    scenarios/strong_waits.cc
     scenarios/voters.cc
     strong_seed.cc
     world/strong_clients.cc

@@ -97,5 +97,30 @@ TEST_CASE("calls and their answers keep their bytes") {
                "010280809cf2f4c994aa530700ac02000100000000000000a10000000200000000094d01");
 }
 
+TEST_CASE("the messages about voters keep their bytes") {
+  check_golden(Message(Ineligible{}), "0105");
+  check_golden(Message(VoterHistory{{golden_leadership, 6}, golden_vector()}),
+               "010680809cf2f4c994aa530700ac020506000100000000000000a1000000020000000009");
+}
+
+TEST_CASE("the options of a call follow the bytes that version 0.3.0 knows") {
+  Call call{9, golden_leadership, golden_vector(), 17, true, RedisRequest{}};
+  const std::string plain = encode(Message(call));
+  call.options.is_try = true;
+  const std::string bytes = encode(Message(call));
+  CHECK(bytes_to_hex(bytes) == bytes_to_hex(plain) + "0100");
+  CHECK(std::get<Call>(decode<Message>(bytes).value()).options == call.options);
+  CHECK(std::get<Call>(decode<Message>(plain).value()).options == CallOptions{});
+  CHECK_FALSE(decode<Message>(bytes.substr(0, bytes.size() - 1)));
+}
+
+TEST_CASE("a published message is a receipt for process 0") {
+  const wire::Message message{"ch", "hi", true};
+  check_golden(Mark{golden_leadership, 1, {as_receipt(message)}},
+               "0180809cf2f4c994aa530700ac0205010100010100020263680002686900000000");
+  CHECK(message_in(as_receipt(message)) == message);
+  CHECK_FALSE(message_in(Receipt{8, 9, golden_answer()}));
+}
+
 }  // namespace
 }  // namespace starling::strong

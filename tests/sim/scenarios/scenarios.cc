@@ -527,6 +527,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_busy_nodes(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_voters(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_strong_requests(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_strong_waits(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_strong_members(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_shards(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_splits(), std::back_inserter(list));

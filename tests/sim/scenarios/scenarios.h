@@ -51,6 +51,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_preloads();
 [[nodiscard]] std::span<const Scenario> scenarios_of_voters();
 [[nodiscard]] std::span<const Scenario> scenarios_of_strong_requests();
+[[nodiscard]] std::span<const Scenario> scenarios_of_strong_waits();
 [[nodiscard]] std::span<const Scenario> scenarios_of_strong_members();
 [[nodiscard]] std::span<const Scenario> scenarios_of_shards();
 [[nodiscard]] std::span<const Scenario> scenarios_of_splits();

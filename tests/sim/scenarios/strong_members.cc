@@ -148,6 +148,94 @@ void leader_with_full_disk(Stage& stage) {
   stage.expect_redis(other_voter(leader), "INCR s:id", std::int64_t{1});
 }
 
+void leader_with_hung_disk(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage);
+  stage.hold_syncs(leader);
+  const auto answer = stage.begin(other_voter(leader), "INCR s:id");
+  stage.run(2500 * ms);
+  expect_answer(stage, answer, "1", "R10.7");
+  stage.expect_redis(leader, "INCR s:id", std::int64_t{2});
+}
+
+// The followers cannot append the batch, so a handover cannot end either.
+void leader_cannot_replicate(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage);
+  drop_entries(stage, leader, std::nullopt);
+  stage.set(leader, "plain", "dependency");
+  stage.begin(leader, "INCR s:other");
+  stage.run(9 * second);
+  stage.expect_redis(other_voter(leader), "INCR s:id", std::int64_t{1});
+}
+
+void voter_with_nearly_full_disk(Stage& stage) {
+  const NodeIndex full = other_voter(strong_cluster(stage));
+  stage.cluster().disk(full).set_low(true);
+  for (int failover = 0; failover < 8; ++failover) {
+    stage.run(3 * second);
+    const NodeIndex leader = leader_of(stage);
+    stage.kill(leader);
+    for (int step = 0; step < 25; ++step) {
+      stage.run(100 * ms);
+      stage.expect(!stage.view(full).strong->leads, "R10.7", "a voter without room is elected");
+    }
+    stage.start(leader);
+  }
+}
+
+void all_disks_nearly_full(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage);
+  stage.expect_redis(leader, "SET s:large value", wire::Ok{});
+  for (NodeIndex node = 0; node < 3; ++node) {
+    stage.cluster().disk(node).set_low(true);
+  }
+  stage.run(5 * second);
+  stage.kill(leader_of(stage));
+  stage.run(6 * second);
+  stage.expect_redis(leader_of(stage), "DEL s:large", std::int64_t{1});
+}
+
+void expect_rollback_noticed(Stage& stage, NodeIndex voter, std::unique_ptr<MemoryStore> copy) {
+  stage.cluster().restore(voter, std::move(copy));
+  for (int start = 0; start < 2; ++start) {
+    stage.start(voter);
+    stage.run(2 * second);
+    expect_text(stage, stage.redis(voter, "GET plain"), "old copy of its directory", "R10.9");
+    stage.kill(voter);
+    stage.isolate(voter);
+  }
+}
+
+// Only the leader's Raft log tells: the voter has reported no D since the copy.
+void rolled_back_voter(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage);
+  const NodeIndex voter = other_voter(leader);
+  stage.run(2 * second);
+  auto copy = stage.cluster().disk(voter).backup();
+  stage.cluster().network.drop([&](std::size_t from, std::size_t, const wire::PeerMessage& one) {
+    return from == voter && !std::holds_alternative<wire::Strong>(one);
+  });
+  stage.kill(other_voter(leader, 2));
+  stage.expect_redis(leader, "INCR s:id", std::int64_t{1});
+  stage.kill(voter);
+  drop_nothing(stage);
+  expect_rollback_noticed(stage, voter, std::move(copy));
+  stage.start(other_voter(leader, 2));
+  stage.run(3 * second);
+  stage.expect_redis(leader, "INCR s:id", std::int64_t{2});
+}
+
+// The copy is older than the first voters, and the only witness is no voter.
+void rolled_back_voter_without_leader(Stage& stage) {
+  add_nodes(stage, 4);
+  auto copy = stage.cluster().disk(1).backup();
+  stage.expect_redis(strong_cluster(stage, 4), "INCR s:id", std::int64_t{1});
+  stage.run(3 * second);
+  for (NodeIndex voter = 0; voter < 3; ++voter) {
+    stage.kill(voter);
+  }
+  expect_rollback_noticed(stage, 1, std::move(copy));
+}
+
 void stopping_leader(Stage& stage) {
   const NodeIndex leader = strong_cluster(stage);
   const auto before = stage.begin(other_voter(leader), "INCR s:id");
@@ -217,6 +305,18 @@ constexpr std::array of_strong_members{
              corrupt_votes},
     Scenario{"leader_with_full_disk", "a leader that cannot apply batches hands over",
              leader_with_full_disk},
+    Scenario{"leader_with_hung_disk", "a leader whose sync hangs hands over",
+             leader_with_hung_disk},
+    Scenario{"leader_cannot_replicate", "a leader that cannot hand over stops its heartbeats",
+             leader_cannot_replicate},
+    Scenario{"voter_with_nearly_full_disk", "a voter that cannot store is not elected",
+             voter_with_nearly_full_disk},
+    Scenario{"all_disks_nearly_full", "if no voter is eligible, one still leads and serves deletes",
+             all_disks_nearly_full},
+    Scenario{"rolled_back_voter", "a voter on an old copy stops when it meets its leader",
+             rolled_back_voter},
+    Scenario{"rolled_back_voter_without_leader", "any member can tell that a voter is rolled back",
+             rolled_back_voter_without_leader},
     Scenario{"stopping_leader", "a leader that stops hands over, and no request fails",
              stopping_leader},
     Scenario{"voters_behind_a_partition", "most members do not forget a voter",

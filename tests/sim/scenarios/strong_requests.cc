@@ -214,6 +214,59 @@ void leader_with_clock_ahead(Stage& stage) {
   stage.expect_redis(2, "SET s:lock b NX", wire::Ok{});
 }
 
+void sole_voter(Stage& stage) {
+  add_nodes(stage, 1);
+  stage.expect(begin_strong_keys(stage.cluster(), {0}), "liveness", "the rule is not added");
+}
+
+void restart_after_removed_rule(Stage& stage) {
+  sole_voter(stage);
+  stage.kill(0);
+  stage.run(60 * second);
+  stage.start(0);
+  stage.expect_redis(0, "SET s:session a PX 30000", wire::Ok{});
+  stage.ask(0, rule_command("remove", "s:"));
+  stage.kill(0);
+  stage.start(0);
+  stage.run(second);
+  stage.expect_redis(0, "GET s:session", std::string("a"));
+}
+
+void sole_voter_restarts(Stage& stage) {
+  sole_voter(stage);
+  stage.expect_redis(0, "SET s:lock a PX 21000", wire::Ok{});
+  for (int restart = 0; restart < 3; ++restart) {
+    stage.run(7 * second);
+    stage.cluster().stop(0);
+    stage.run(300 * ms);
+    stage.start(0);
+  }
+  stage.run(100 * ms);
+  stage.expect_redis(0, "SET s:lock b NX PX 10000", wire::Ok{});
+  for (int crash = 0; crash < 4; ++crash) {
+    stage.run(5 * second);
+    stage.kill(0);
+    stage.start(0);
+  }
+  stage.expect_redis(0, "SET s:lock c NX", wire::Ok{});
+}
+
+void refused_setid(Stage& stage) {
+  sole_voter(stage);
+  stage.redis(0, "XADD s:stream 1-1 job first");
+  stage.redis(0, "XADD s:stream 2-1 job second");
+  stage.redis(0, "XGROUP CREATE s:stream g $");
+  stage.run(second);
+  stage.begin(0, "XGROUP SETID s:stream g 0");
+  expect_text(stage,
+              run_script(stage, 0,
+                         "redis.call('XGROUP', 'SETID', 's:stream', 'g', '$') "
+                         "redis.call('GET', 'ordinary')"),
+              "nothing was written", "R10.2");
+  expect_text(stage, stage.redis(0, "XREADGROUP GROUP g worker STREAMS s:stream >"), "first",
+              "R10.3");
+}
+
 void deleted_strong_counter(Stage& stage) {
   strong_cluster(stage);
   stage.expect_redis(0, "INCR s:id", std::int64_t{1});
@@ -272,6 +325,12 @@ constexpr std::array of_strong_requests{
              watch_at_lost_leader},
     Scenario{"leader_with_clock_ahead", "a lock keeps its TTL at a leader whose clock is ahead",
              leader_with_clock_ahead},
+    Scenario{"restart_after_removed_rule", "a key that was strong keeps its TTL over a restart",
+             restart_after_removed_rule},
+    Scenario{"sole_voter_restarts", "a TTL ends although its only voter restarts again and again",
+             sole_voter_restarts},
+    Scenario{"refused_setid", "a refused request of a batch does not move a consumer group",
+             refused_setid},
     Scenario{"deleted_strong_counter", "the tombstone of a strong counter goes",
              deleted_strong_counter},
     Scenario{"flush_keeps_rules", "a flush is strong, and keeps the rules", flush_keeps_rules},

@@ -145,6 +145,7 @@ class Cluster final : private Endpoints {
   // -- results --
   [[nodiscard]] Judge& judge() { return judge_; }
   void leave_data_unjudged() { judge_.leave_data_unjudged(); }
+  [[nodiscard]] const Talk& talk() const { return talk_; }
   [[nodiscard]] Coverage& coverage() { return coverage_; }
   [[nodiscard]] const Trace& trace() const { return trace_; }
   void note(const std::string& line) { trace_.note(now_us(), line); }

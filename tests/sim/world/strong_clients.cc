@@ -134,7 +134,7 @@ void StrongClients::act(Client client) {
             redis_request(client.connection, commands), result_of);
   };
   wire::Request native;
-  switch (random_.below(16)) {
+  switch (random_.below(17)) {
     case 0:
       return run(text, {"GET"}, {{"GET", text}});
     case 1:
@@ -166,6 +166,8 @@ void StrongClients::act(Client client) {
       return run(queue, {"LPOP"}, {{"BLPOP", queue, "0.3"}});
     case 14:
       return take_lease(client);
+    case 15:
+      return leave_queue(client, "s:queue-left" + value);
     default:
       return write_ordinary(client);
   }
@@ -208,6 +210,25 @@ void StrongClients::take_lease(Client client) {
          }
          next({client.node, results.empty() ? ++last_number_ : client.connection});
        });
+}
+
+// A worker waits and closes its connection. The history leaves it out, so it must not take the job
+// that its node pushes afterwards (I13).
+void StrongClients::leave_queue(Client client, const std::string& queue) {
+  if (cluster_.pause_left_us(client.node) > 0) {
+    return next(client);
+  }
+  const std::uint64_t lifetime = cluster_.lifetime(client.node);
+  const auto worker = cluster_.request(client.node, redis_request(0, {{"BLPOP", queue, "0"}}), {});
+  cluster_.after(random_.below(random_.chance(0.5) ? 10 * ms : 300 * ms), [=, this] {
+    if (!cluster_.up(client.node) || cluster_.lifetime(client.node) != lifetime) {
+      return next(client);
+    }
+    cluster_.give_up(client.node, worker);
+    cluster_.coverage().hit("strong worker leaves");
+    operate(client, {.key = queue, .words = {"RPUSH", "job"}},
+            redis_request(client.connection, {{"RPUSH", queue, "job"}}), history_text);
+  });
 }
 
 // Batches depend on these writes.

@@ -48,6 +48,7 @@ class StrongClients {
   void act(Client client);
   void compare_and_set(Client client, const std::string& key, const std::string& value);
   void take_lease(Client client);
+  void leave_queue(Client client, const std::string& queue);
   void write_ordinary(Client client);
   [[nodiscard]] std::string key_of(const char* kind);
 

@@ -26,6 +26,12 @@ class Talk {
   void act(std::size_t node, replica::Replica& replica);
   // Checks the messages that have arrived. Returns a sentence if one is wrong.
   [[nodiscard]] std::optional<std::string> hear(std::size_t node, replica::Replica& replica);
+  // The number of the last message of this publisher that has arrived; 0: none.
+  [[nodiscard]] std::uint64_t last_heard(std::size_t node, std::size_t publisher,
+                                         const std::string& channel) const {
+    const auto found = heard_.find({node, publisher, channel});
+    return found == heard_.end() ? 0 : found->second;
+  }
 
   static constexpr const char* property =
       "what is published arrives at most once, and in each channel in the order of its publisher";
