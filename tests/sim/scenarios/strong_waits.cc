@@ -65,7 +65,7 @@ void timeout_during_try(Stage& stage) {
     stage.redis(leader, "RPUSH s:queue job");
     stage.run(100 * ms);
     const bool is_left = describe(stage.redis(leader, "LPOP s:queue")).contains("job");
-    expect_answer(stage, worker, is_left ? "nil" : "job", "I13");
+    expect_answer(stage, worker, is_left ? "nil" : "job", "I15");
   }
 }
 
@@ -78,7 +78,7 @@ void worker_leaves_during_election(Stage& stage) {
   const auto worker = stage.cluster().request(node, request_of({"BLPOP", "s:queue", "0"}), {});
   stage.run(50 * ms);
   stage.cluster().give_up(node, worker);
-  expect_text(stage, stage.redis(node, "LPOP s:queue"), "job", "I13");
+  expect_text(stage, stage.redis(node, "LPOP s:queue"), "job", "I15");
 }
 
 void worker_at_node_without_entries(Stage& stage) {
@@ -87,7 +87,7 @@ void worker_at_node_without_entries(Stage& stage) {
   drop_entries(stage, std::nullopt, non_voter);
   const auto worker = stage.begin(non_voter, "BLPOP s:queue 0");
   stage.run(second);
-  expect_answer(stage, worker, "job", "I13");
+  expect_answer(stage, worker, "job", "I15");
 }
 
 void worker_in_minority(Stage& stage) {
@@ -100,7 +100,7 @@ void worker_in_minority(Stage& stage) {
   stage.run(6 * second);
   expect_answer(stage, worker, "CLUSTERDOWN", "R10.10");
   expect_answer(stage, ordinary, "nothing", "R10.10");
-  expect_text(stage, stage.redis(leader, "LPOP s:queue"), "job", "I13");
+  expect_text(stage, stage.redis(leader, "LPOP s:queue"), "job", "I15");
 }
 
 void reader_in_failover(Stage& stage) {
@@ -127,7 +127,7 @@ void try_after_plan(Stage& stage) {
   stage.run(100 * ms);
   finish_split(stage, {0, 1, 2, 3});
   expect_answer(stage, worker, "MOVED", "R11.8");
-  expect_text(stage, stage.redis(leader, "LPOP s:{b}"), "job", "I13");
+  expect_text(stage, stage.redis(leader, "LPOP s:{b}"), "job", "I15");
 }
 
 // For all that the caller knows, the leader has run the call after the halves have parted.

@@ -213,7 +213,7 @@ void StrongClients::take_lease(Client client) {
 }
 
 // A worker waits and closes its connection. The history leaves it out, so it must not take the job
-// that its node pushes afterwards (I13).
+// that its node pushes afterwards (I15).
 void StrongClients::leave_queue(Client client, const std::string& queue) {
   if (cluster_.pause_left_us(client.node) > 0) {
     return next(client);
