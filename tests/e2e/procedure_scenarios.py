@@ -59,9 +59,10 @@ def scenario_verify_and_repair(lab):
     a, b = lab.cluster("a", "b")
     ask(a, "INCR n")
     a.wait_converged()
-    *_, verify, repair = manual.commands(section("Corrupt data"))
-    run_once_possible(a, repair, {"NODE": b.doors["client"]})
-    eventually(lambda: b.metrics()["starling_state_syncs_total"] and b.is_ready(), "b has copied the state")
+    verify, _, *repairs = manual.commands(section("Corrupt data"))
+    for count, repair in enumerate(repairs, 1):
+        run_once_possible(a, repair, {"NODE": b.doors["client"], "NAME": "a"})
+        eventually(lambda n=count: b.metrics()["starling_state_syncs_total"] == n and b.is_ready(), "b has copied the state")
     run_once_possible(a, verify)
     check_equal(b.ok("get", "n"), "1", "the counter")
 

@@ -7,7 +7,7 @@ import time
 import native
 from certificates import Authority
 from format_scenarios import cluster_of_format_1, disk_format
-from harness import check_contains, check_equal, count_up, eventually, free_address, need_program
+from harness import check_contains, check_equal, count_up, eventually, need_program
 from procedure_scenarios import run_once_possible
 from recovery_scenarios import empty_and_join
 from resp_client import OK, QUEUED
@@ -230,8 +230,8 @@ def scenario_wiped_founder(lab):
     cluster = ShardedCluster(lab, members=2)
     founder, member, two, _ = cluster.nodes
     ask(member, "SET b kept")
+    member.ok("partition", founder.name)  # otherwise it stops the wiped founder
     for _ in range(20):  # ids are random, and a lower one must not win
-        founder.doors["peer"] = free_address()  # at its old one, the member would stop it
         claim = empty_and_join(founder).status()["shard"]["id"]
         await_problem(two, "two claims conflict")
         check_equal([ask(two, "GET b"), two.ok("get", "b")], [moved("b", member), "kept"], "a key of s1, asked at s2")
@@ -240,6 +240,9 @@ def scenario_wiped_founder(lab):
         eventually(lambda: not problems_of(two), "the conflict has ended")
         if claim < member.status()["shard"]["id"]:
             break
+    empty_and_join(founder)
+    member.ok("heal")
+    eventually(lambda: "without --join" in founder.http("/readyz")[1], "the founder refuses itself when the member dials it")
     check_equal(ask(empty_and_join(founder, member), "GET b"), b"kept", "the key at the founder, with --join")
 
 
