@@ -52,11 +52,14 @@ bool Replicator::knows_no_data() const {
 }
 
 // A node without --join takes an empty directory for a new cluster. It learns better from a
-// stranger that lists its address. Returns false if the node has refused itself.
+// stranger that lists its address under another id. Returns false if the node has refused itself.
 bool Replicator::survives_wipe(const wire::Hello& hello) {
+  const auto has_our_address = [&](const wire::Member& member) {
+    return member.node != node_ && member.peer_address == config_.peer_address;
+  };
   if (!config_.join.empty() || members_.size() > 1 || !predecessors_.empty() ||
-      !lists_address(hello.members, config_.peer_address) || !is_stranger(hello) ||
-      mutant("wipe_unnoticed")) {
+      config_.peer_address.empty() || std::ranges::none_of(hello.members, has_our_address) ||
+      !is_stranger(hello) || mutant("wipe_unnoticed")) {
     return true;
   }
   const std::string why = "it has the address of a member of the cluster of " + hello.name +

@@ -155,7 +155,7 @@ TEST_CASE("a stranger of 0.3.0 is not taken for a member because it has learned 
   cluster.network = [&](const std::string& from, const std::string&, wire::PeerMessage& message) {
     if (auto* hello = std::get_if<wire::Hello>(&message); hello != nullptr && from == "b") {
       hello->feature_level = wire::json_feature;
-      hello->members.push_back({learned, "a", "a"});
+      hello->members.push_back({learned, "a", "a", ""});
       hello->applied.advance({{strong_node, 2, 1}, 1});
     }
     return true;
@@ -165,6 +165,7 @@ TEST_CASE("a stranger of 0.3.0 is not taken for a member because it has learned 
   cluster.run_ms(10'000);
   CHECK(cluster.said("a", "has voters of strong keys"));
   CHECK(cluster.view("a").peers.empty());
+  CHECK(cluster.view("a").ready);
 }
 
 TEST_CASE("a node that stops says goodbye and serves nothing more") {
