@@ -138,7 +138,7 @@ void Sentinel::dismiss_clients(const SentinelView& view) {
                                   : id <= last_dismissed_.value_or(0);
     // A request that may have taken effect keeps its connection until it is answered.
     if (is_dismissed && session->proxy() == nullptr && !session->runs_long_command() &&
-        session->blocked().reason() != BlockReason::leader) {
+        !session->forwarding().is_active()) {
       session->close();
       session->schedule_flush();
     }

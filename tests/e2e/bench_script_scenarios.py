@@ -13,6 +13,7 @@ ARGUMENTS = {
     "cold_keys": "2000",
     "distant_queues": "--delays 1 --rates 0 --work 1 --jobs 40",
     "eviction": "--keys 20000 --room 4000 --requests 6000 --turnovers 2",
+    "failover": "--faults kill --runs 1",
     "feed": "--seconds 0.5 --readers 20 --pairs 1",
     "job_pickup": "{kvd} {kvd} --jobs 5",
     "json_documents": "--requests 320 --documents 20",
