@@ -7,7 +7,7 @@
 namespace starling::replica {
 
 void Handover::update(Now now) {
-  // A member may be unable to apply the plan. It has heard of it by then, and holds its requests.
+  // A member may be unable to apply the plan. Its later writes are then concurrent ones.
   constexpr std::uint64_t max_plan_wait_us = 5 * second_us;
   const SplitPlan* const plan = group_.shard().plan();
   if (plan == nullptr) {
@@ -34,7 +34,7 @@ void Handover::update(Now now) {
   }
 }
 
-// A node that lacks the plan takes all slots for its own, so it must not serve once it can know.
+// The slot map names a member of the new half that lacks the plan if the half has no other one.
 bool Handover::may_lack_writes(Now now) const {
   const ShardState& shard = group_.shard();
   if (mutant("new_half_serves_at_once")) {
@@ -46,7 +46,7 @@ bool Handover::may_lack_writes(Now now) const {
   if (const SplitPlan* plan = shard.plan()) {
     return plan->moves.has(group_.self().node) && !(follows(*plan) && has_earlier_writes_);
   }
-  return replicator_.knows_of_plan() && group_.has_room(0);
+  return !stays_ && replicator_.knows_of_plan() && group_.has_room(0);
 }
 
 bool Handover::may_redirect_to(std::uint64_t node) const {

@@ -18,6 +18,8 @@ class Handover {
       : group_(group), replicator_(replicator), fitness_(fitness) {}
 
   void update(Now now);  // in each tick of a node with shards
+  // A guest link has told a plan that does not move this node.
+  void set_stays(bool stays) { stays_ = stays; }
 
   // True while requests for ordinary keys must wait.
   [[nodiscard]] bool holds_requests(Now now) const {
@@ -35,6 +37,7 @@ class Handover {
   const Group& group_;
   const Replicator& replicator_;
   const FitnessMonitor& fitness_;
+  bool stays_ = false;
   shard::ShardId new_shard_ = 0;  // identifies the plan to which the other fields belong
   std::uint64_t planned_us_ = 0;
   VersionVector before_plan_;  // V of this node when it had just applied the plan

@@ -313,6 +313,11 @@ void Shards::refresh() {
     }
     route.keep_fittest_ready();
   }
+  handover_.set_stays(std::ranges::any_of(guests_.hellos(), [&](const GuestHello* hello) {
+    return hello->tag.id == group_.shard().id() && !hello->halves.empty() &&
+           std::ranges::count(hello->halves.back().members, group_.self().node,
+                              &shard::Member::node) == 0;
+  }));
   note_problems_of_map();
 }
 

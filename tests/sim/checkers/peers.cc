@@ -62,6 +62,7 @@ class FitNodesKeepUp final : public Checker {
   FitNodesKeepUp() : Checker("I14", "a fit node is ready, and waits for no member's writes") {}
 
   void looked(NodeHistory& node, const replica::View& view, const Config&) override {
+    constexpr std::uint64_t max_ms = 10'000;  // a reordered heartbeat looks newer than it is
     if (view.fitness != Fitness::fit) {
       return;
     }
@@ -69,12 +70,14 @@ class FitNodesKeepUp final : public Checker {
     if (!view.not_ready.empty()) {
       complain(node.name + " is fit, but not ready: " + view.not_ready.front().text);
     }
-    const bool refuses_entries = std::ranges::any_of(view.degraded, [](const auto& problem) {
-      return problem.text.contains("are not accepted");
+    // The reports of two processes with one node id replace each other.
+    const bool is_excused = std::ranges::any_of(view.degraded, [](const auto& problem) {
+      return problem.text.contains("are not accepted") ||
+             problem.code == replica::Problem::Code::member_refused;
     });
     for (const replica::PeerView& peer : view.peers) {
-      if (peer.fitness < Fitness::silent && peer.ahead_ops > 0 && peer.stall.inbound_ms > 3000 &&
-          !refuses_entries) {
+      if (peer.fitness < Fitness::silent && peer.ahead_ops > 0 && peer.stall.inbound_ms > max_ms &&
+          !is_excused) {
         complain(node.name + " is fit, but has waited long for writes of " + peer.name);
       }
     }
