@@ -38,6 +38,31 @@ TEST_CASE("coroutines use the same handles; the context ends when the client doe
   CHECK(done == 2);
 }
 
+asio::awaitable<void> read_around_reset(std::string address) {
+  const auto executor = co_await asio::this_coro::executor;
+  AsyncClient client(executor, {.endpoints = {address}});
+  (void)co_await client.string("k").get();
+  (void)co_await client.string("k").get();
+  client.reset_session();
+  (void)co_await client.string("k").get();
+}
+
+TEST_CASE("a coroutine can reset its session") {
+  FakeServer server;
+  server.behave([](const wire::Request& request) {
+    auto response = FakeServer::plain(request);
+    response.token.advance({{.node = 1, .epoch = 1, .nonce = 1}, 5});
+    return response;
+  });
+  asio::io_context context;
+  asio::co_spawn(context, read_around_reset(server.address()), asio::detached);
+  context.run();
+  const auto requests = server.requests();
+  REQUIRE(requests.size() == 3);
+  CHECK_FALSE(requests[1].token.empty());
+  CHECK(requests[2].token.empty());
+}
+
 asio::awaitable<void> destroy_after_failure(std::unique_ptr<AsyncClient>* client, int* failed) {
   const auto sum = co_await (*client)->counter("c").add(1);
   if (!sum) {

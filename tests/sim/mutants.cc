@@ -513,7 +513,7 @@ constexpr auto all = std::to_array<Mutant>({
     Mutant{"voter_forgotten", "members forget a voter that they do not reach",
            "voters_behind_a_partition", 0},
     // shards
-    Mutant{"shards_replicate", "nodes of different shards replicate", "joiner_of_two_shards", 0},
+    Mutant{"shards_replicate", "nodes of different shards replicate", "relayed_part", 0},
     Mutant{"slots_taken", "a new shard claims slots that have an owner", "lost_shard", 0},
     Mutant{"joiner_founds_shard", "a node with --join claims its --slots", "two_wiped_members", 0},
     Mutant{"init_changes_replies", "CROSSSLOT begins with shard init", "first_shard", 0},

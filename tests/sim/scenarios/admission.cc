@@ -59,9 +59,12 @@ class Joining {
     }
   }
 
+  // After a violation no node starts any more.
   void restart(NodeIndex node) {
-    stage_.kill(node);
-    stage_.start(node);
+    if (!stage_.cluster().failed()) {
+      stage_.kill(node);
+      stage_.start(node);
+    }
   }
 
   NodeIndex lone_node() {
@@ -81,6 +84,9 @@ class Joining {
 
   // The node serves no client before it has the data, which comes by the path.
   void expect_copy(NodeIndex node) {
+    if (stage_.cluster().failed()) {
+      return;
+    }
     for (int turn = 0; turn < 30'000 && !stage_.view(node).ready; ++turn) {
       stage_.run(ms);
     }
@@ -369,7 +375,7 @@ void repair_from_named_member(Stage& stage) {
   add_nodes(stage, 3);
   stage.set(0, "k", "v");
   stage.settle();
-  for (const NodeIndex source : {1U, 2U}) {
+  for (NodeIndex source = 1; source <= 2 && !stage.cluster().failed(); ++source) {
     const NodeIndex other = 3 - source;
     const std::uint64_t sent = stage.view(other).state_bytes_sent;
     expect_text(stage,
