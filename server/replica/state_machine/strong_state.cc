@@ -63,10 +63,11 @@ bool StrongState::read_mark(MemTable& memtable, const Origin& self) {
       return false;
     }
     for (strong::Receipt& receipt : std::exchange(mark->receipts, {})) {
-      if (receipt.process == OriginHash()(self)) {
-        receipts_.push_back(std::move(receipt));
-      } else if (auto message = strong::message_in(receipt)) {
+      // Messages first: during a replay `self` is empty, and may have the hash 0.
+      if (auto message = strong::message_in(receipt)) {
         messages_.push_back(std::move(*message));
+      } else if (receipt.process == OriginHash()(self)) {
+        receipts_.push_back(std::move(receipt));
       }
     }
     mark_ = std::move(*mark);

@@ -170,7 +170,7 @@ void leader_cannot_replicate(Stage& stage) {
 void voter_with_nearly_full_disk(Stage& stage) {
   const NodeIndex full = other_voter(strong_cluster(stage));
   stage.cluster().disk(full).set_low(true);
-  for (int failover = 0; failover < 8; ++failover) {
+  for (int failover = 0; failover < 8 && !stage.cluster().failed(); ++failover) {
     stage.run(3 * second);
     const NodeIndex leader = leader_of(stage);
     stage.kill(leader);
