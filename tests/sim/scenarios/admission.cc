@@ -41,7 +41,8 @@ class Joining {
     stage_.expect_redis(leader_of(stage_), "SET s:lock holder", wire::Ok{});
   }
 
-  [[nodiscard]] Stage::Change config(std::optional<std::vector<std::string>> join = {}) const {
+  [[nodiscard]] Stage::Change config(
+      const std::optional<std::vector<std::string>>& join = {}) const {
     return [path = path_, join](replica::Config& config) {
       config.join = join.value_or(config.join);
       config.log_budget_bytes = path == Path::log ? config.log_budget_bytes : 0;
