@@ -69,8 +69,8 @@ std::optional<SentinelNode> Sentinel::followed_master() {
 void Sentinel::sweep() {
   if (server_.shard().served() == nullptr) {
     const SentinelView now = view();
-    announce(now);
     dismiss_clients(now);
+    announce(now);
   }
 }
 
@@ -115,7 +115,8 @@ void Sentinel::publish(std::string_view channel, const std::string& message) {
 // Most clients ask for the master only when they connect. So a node that cannot store disconnects
 // its clients once, as Redis Sentinel does with a master that it demotes.
 // node-redis listens to one Sentinel only, and moves to the next one if that connection ends. It
-// must not listen to the master, which cannot report that it hangs.
+// must not listen to the master, which cannot report that it hangs. But it first needs the events
+// of the latest change, or its next Sentinel could be the former master.
 void Sentinel::dismiss_clients(const SentinelView& view) {
   Backend& backend = server_.backend();
   const wire::Standing standing = backend.replica().standing(backend.now());
@@ -128,7 +129,8 @@ void Sentinel::dismiss_clients(const SentinelView& view) {
   } else if (!last_dismissed_) {
     last_dismissed_ = server_.sessions().rbegin()->first;
   }
-  const bool has_witness = is_master && std::ranges::any_of(view.replicas, [&](const auto& one) {
+  const bool has_witness = is_master && is_settled_ && !previous_ &&
+                           std::ranges::any_of(view.replicas, [&](const auto& one) {
                              return !has_same_address(one, *view.master);
                            });
   for (const auto& [id, session] : server_.sessions()) {
