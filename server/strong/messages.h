@@ -101,6 +101,7 @@ struct Answer {
   Outcome outcome = Outcome::done;
   std::vector<RedisReply> replies = {};
   // Of a native request. After `tracks_reads`: the database and the name of each key in turn.
+  // After a try of XREAD that has found nothing: both numbers of the ID at which each stream ends.
   std::vector<wire::Result> results = {};
   bool repeated = false;  // as in wire::Response
 };

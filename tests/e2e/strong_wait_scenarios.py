@@ -6,13 +6,14 @@ jobs, and a ledger must find each job either at a worker or in its queue.
 
 import concurrent.futures
 import contextlib
+import signal
 import threading
 import time
 from dataclasses import dataclass
 from typing import Callable
 
 from disk_scenarios import take_the_rest
-from harness import check, check_equal, count_up, eventually
+from harness import check, check_equal, count_up, eventually, freeze
 from resp_client import Closed, Silent, is_nil
 from split_faults import await_links, await_split, split_command
 from strong_scenarios import Client, add_rule, ask, blocked, leader_first
@@ -299,3 +300,17 @@ def scenario_every_blocking_command(lab):
     table = ask(lab.node("a"), "COMMAND")
     names = {name.decode() for name, _, flags, *_, key_specs, _ in table if (b"+", b"blocking") in flags and key_specs}
     check_equal(sorted(COMMANDS), sorted(names), "the commands")
+
+
+def scenario_entry_in_the_batch_of_the_first_try(lab):
+    """XREAD with $ gets an entry that is added while its first try is on the way"""
+    leader, member, _ = add_rule(lab.cluster("a", "b", "c"))
+    ask(member, "XADD s:events 1-0 f old")
+    with contextlib.closing(Client(member)) as reader, contextlib.closing(Client(member)) as writer:
+        freeze(leader.process)
+        for client, line in (reader, "XREAD BLOCK 0 STREAMS s:events $"), (writer, "XADD s:events 2-0 f new"):
+            client.begin(line)
+            eventually(lambda: f"cmd={line.split()[0].lower()}" in str(ask(member, "CLIENT LIST")), "the node has the command")
+        leader.process.send_signal(signal.SIGCONT)
+        check_equal(writer.reply(), b"2-0", "XADD")
+        check_equal(reader.reply(), [[b"s:events", [[b"2-0", [b"f", b"new"]]]]], "XREAD")

@@ -17,6 +17,7 @@
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/strong/proxy.h"
 #include "server/resp/values/stream_ids.h"
 #include "server/resp/values/stream_reading.h"
 #include "server/resp/values/stream_replies.h"
@@ -374,6 +375,8 @@ void xread(Call& call) {
     } else if (!objects.back().is(ObjectType::stream)) {
       call.wrong_type();
       return;
+    } else if (const auto& of_try = call.session.forwarding().read_after(); i < of_try.size()) {
+      after = of_try[i];  // the local copy may have entries that came after the try
     } else {
       const std::size_t argument = options->keys + options->streams + i;
       const auto id = read_after(call, objects.back(), argument);
@@ -414,12 +417,17 @@ void xread(Call& call) {
   }
   if (!found.empty()) {
     found.write(call.reply);
-  } else if (options->timeout_ms && call.may_wait) {
-    std::vector<StreamId> after;
-    std::ranges::transform(readers, std::back_inserter(after), &StreamReader::last);
+    return;
+  }
+  std::vector<StreamId> after;
+  std::ranges::transform(readers, std::back_inserter(after), &StreamReader::last);
+  if (options->timeout_ms && call.may_wait) {
     wait_for_keys(call, keys, ObjectType::stream, *options->timeout_ms,
                   {.after = std::move(after)});
   } else {
+    if (Proxy* const proxy = call.session.proxy(); proxy != nullptr && proxy->runs_try()) {
+      proxy->note_read_after(std::move(after));
+    }
     call.reply.nil_array();
   }
 }

@@ -139,6 +139,18 @@ bool is_nil(std::string_view reply) {
   return reply == "*-1\r\n" || reply == "$-1\r\n" || reply == "_\r\n";
 }
 
+// `numbers` is as in strong::Answer.
+std::vector<StreamId> stream_ids_in(std::span<const wire::Result> numbers) {
+  std::vector<StreamId> ids;
+  for (; numbers.size() >= 2; numbers = numbers.subspan(2)) {
+    const auto* const ms = std::get_if<std::int64_t>(numbers.data());
+    if (const auto* seq = std::get_if<std::int64_t>(&numbers[1]); seq != nullptr && ms != nullptr) {
+      ids.push_back({static_cast<std::uint64_t>(*ms), static_cast<std::uint64_t>(*seq)});
+    }
+  }
+  return ids;
+}
+
 // Removes one reply with all its parts. Empty if there is none.
 std::string_view take_reply(std::string_view& replies) {
   using enum ReplyToken::Type;
@@ -294,6 +306,7 @@ bool Forwarding::deliver(const Command& command, Args args) {
     return end_try(/*has_run=*/false);
   }
   if (result && exchange_->is_try && is_nil(result->replies.front().bytes)) {
+    read_after_ = stream_ids_in(result->results);
     return end_try(/*has_run=*/true);
   }
   if (result) {

@@ -4,7 +4,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
+#include "crdt/stream.h"
 #include "server/resp/protocol/arguments.h"
 #include "server/resp/table/registry.h"
 
@@ -34,7 +36,12 @@ class Forwarding {
 
   // True from the moment when the first try has found nothing until the end of the request.
   [[nodiscard]] bool has_found_nothing() const { return has_found_nothing_; }
-  void end_request() { has_found_nothing_ = false; }
+  // XREAD: the ID behind which that try has read each stream. A leader before 0.4.0 tells none.
+  [[nodiscard]] const std::vector<StreamId>& read_after() const { return read_after_; }
+  void end_request() {
+    has_found_nothing_ = false;
+    read_after_.clear();
+  }
   // True while the leader may take an element for the client.
   [[nodiscard]] bool is_trying() const;
   // The client sends no more. True if its try was cancelled. Otherwise that is not repeated.
@@ -56,6 +63,7 @@ class Forwarding {
   std::size_t max_ahead_ = min_ahead;  // follows the number that the leader has answered at once
   bool has_watched_ = false;
   bool has_found_nothing_ = false;
+  std::vector<StreamId> read_after_;
 };
 
 }  // namespace starling::resp

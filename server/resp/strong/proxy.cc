@@ -93,8 +93,13 @@ void Proxy::request_ended() {
       answer_.results.emplace_back(std::int64_t{key.db});
       answer_.results.emplace_back(std::string(key.key.view()));
     }
+    for (const auto& [ms, seq] : read_after_) {
+      answer_.results.emplace_back(static_cast<std::int64_t>(ms));
+      answer_.results.emplace_back(static_cast<std::int64_t>(seq));
+    }
   }
   read_keys_.clear();
+  read_after_.clear();
   if (!is_in_run_) {
     send_answer();
   }

@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/strong/batches.h"
@@ -39,7 +40,8 @@ class Proxy {
 
   // -- for its session --
   void note_duration(std::uint64_t took_us) { took_us_ = took_us; }
-  void note_reads(const Call& call);            // of a command in a script
+  void note_reads(const Call& call);  // of a command in a script
+  void note_read_after(std::vector<StreamId> ids) { read_after_ = std::move(ids); }  // of XREAD
   void hand_back() { is_handed_back_ = true; }  // the caller begins the command again
   [[nodiscard]] bool runs_try() const { return options_.is_try; }
   void request_ended();
@@ -55,6 +57,7 @@ class Proxy {
   strong::CallOptions options_;
   strong::Answer answer_;
   std::set<ObjectKey> read_keys_;
+  std::vector<StreamId> read_after_;
   std::size_t reply_bytes_ = 0;
   std::uint64_t took_us_ = 0;
   bool is_in_run_ = false;
