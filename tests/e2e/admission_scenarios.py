@@ -85,6 +85,20 @@ def scenario_wiped_and_written(lab):
     check_equal(Client(b).pipeline("AUTH secret", "MGET price order")[1], [b"10", b"1"], "the keys of the cluster")
 
 
+def scenario_address_of_a_forgotten_member(lab):
+    """a single node at the address of a forgotten member is no wiped member, and goes on serving"""
+    a, b = lab.cluster("a", "b")
+    ask(a, "SET ours 1")
+    b.stop()
+    a.ok("forget", "b")
+    a.stop()
+    ask(empty_and_join(b.start()), "SET theirs 1")
+    a.join = [b.doors["peer"]]
+    a.start()
+    eventually(lambda: "do not merge" in a.log(), "a has dialled the address")
+    check_equal([ask(b, "INCR theirs"), ask(a, "EXISTS theirs")], [2, 0], "both sides")
+
+
 def scenario_strangers(lab):
     """a node with data merges by --join, but not once there are voters; both sides say why"""
     a, b, c = (lab.node(name) for name in "abc")

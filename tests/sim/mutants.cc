@@ -168,6 +168,8 @@ constexpr auto all = std::to_array<Mutant>({
            "joiner_is_wiped_and_written", 0},
     Mutant{"empty_pair_serves", "two empty nodes serve before they have tried all of --join",
            "two_wiped_meet_first", 0},
+    Mutant{"wiped_pair_stays", "two wiped nodes go on serving when a member of their list returns",
+           "two_wiped_begin_anew", 0},
     Mutant{"rows_admit_strong_keys", "a state transfer takes ordinary writes of strong keys",
            "joiner_predates_rule", 0},
     Mutant{"intruder_stays", "a node that has written a strong key without its rule serves on",

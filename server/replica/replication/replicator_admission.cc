@@ -18,6 +18,19 @@ bool lists_address(const std::vector<wire::Member>& members, const std::string& 
   return !address.empty() && std::ranges::count(members, address, &wire::Member::peer_address) > 0;
 }
 
+std::string address_of_sender(const wire::Hello& hello) {
+  const auto sender = std::ranges::find(hello.members, hello.node, &wire::Member::node);
+  return sender != hello.members.end() ? sender->peer_address : "";
+}
+
+// True if the sender has an active member at this address that is not `node`.
+bool lists_other_node_at(const wire::Hello& hello, const std::string& address, std::uint64_t node) {
+  return !address.empty() && std::ranges::any_of(hello.members, [&](const wire::Member& member) {
+    return member.node != node && member.peer_address == address &&
+           member.state == wire::MemberState::active;
+  });
+}
+
 }  // namespace
 
 std::uint64_t hash_of_join(const Config& config) {
@@ -51,19 +64,24 @@ bool Replicator::knows_no_data() const {
          std::ranges::all_of(links_, [](const auto& one) { return one.second.applied.empty(); });
 }
 
-// A node without --join takes an empty directory for a new cluster. It learns better from a
-// stranger that lists its address under another id. Returns false if the node has refused itself.
+// An empty directory begins a new cluster without --join, or together with another empty one. The
+// node learns better from a stranger that has its address under another id. With --join, that must
+// be a node of the list which this cluster has never met: a former member must not stop its
+// successors. Returns false if the node has refused itself.
 bool Replicator::survives_wipe(const wire::Hello& hello) {
-  const auto has_our_address = [&](const wire::Member& member) {
-    return member.node != node_ && member.peer_address == config_.peer_address;
-  };
-  if (!config_.join.empty() || members_.size() > 1 || !predecessors_.empty() ||
-      config_.peer_address.empty() || std::ranges::none_of(hello.members, has_our_address) ||
-      !is_stranger(hello) || mutant("wipe_unnoticed")) {
+  const std::string address = address_of_sender(hello);
+  const bool was_awaited = std::ranges::count(config_.join, address) > 0 &&
+                           !lists_address(members_.all(), address) && !hello.applied.empty() &&
+                           joined_ && !mutant("wiped_pair_stays");
+  if (!(config_.join.empty() ? members_.size() == 1 : was_awaited) || !predecessors_.empty() ||
+      !lists_other_node_at(hello, config_.peer_address, node_) || !is_stranger(hello) ||
+      mutant("wipe_unnoticed")) {
     return true;
   }
-  const std::string why = "it has the address of a member of the cluster of " + hello.name +
-                          ", but was started with an empty directory and without --join";
+  const std::string why =
+      "it has the address of a member of the cluster of " + hello.name +
+      ", but was started with an empty directory and " +
+      (config_.join.empty() ? "without --join" : "has met only other empty nodes");
   if (!group_.applied().empty()) {
     refuse_for_good(why + ", and has taken writes since",
                     "`kvctl backup` here, and `kvctl restore` at a member");
@@ -72,6 +90,7 @@ bool Replicator::survives_wipe(const wire::Hello& hello) {
   }
   if (std::exchange(joined_, false)) {
     join_fact_ = "";
+    join_goal_.reset();
     event(Severity::warning, "this node serves no clients until it has the data: " + why);
   }
   return true;
@@ -90,16 +109,18 @@ bool Replicator::admits_stranger(Link& link, const wire::Hello& hello, Now now) 
     disconnect(link, now);
     return false;
   }
-  const auto sender = std::ranges::find(hello.members, hello.node, &wire::Member::node);
-  const bool replaces_member =
-      lists_address(members_.all(), link.dialed) ||
-      (sender != hello.members.end() && lists_address(members_.all(), sender->peer_address));
+  const bool replaces_member = lists_address(members_.all(), link.dialed) ||
+                               lists_address(members_.all(), address_of_sender(hello));
+  const bool is_wiped = lists_other_node_at(hello, config_.peer_address, node_);
   const bool is_asked = joined_ && (!join_is_used_ || mutant("used_join_merges")) &&
-                        (!replaces_member || mutant("wiped_node_merges")) &&
+                        (!(replaces_member || is_wiped) || mutant("wiped_node_merges")) &&
                         (std::ranges::count(config_.join, link.dialed) > 0 || replaces_member);
+  // A wiped node before 0.4.0 dials every member that it has heard of.
+  const bool has_decided =
+      !link.outbound && (hello.feature_level > wire::json_feature || !replaces_member);
   const bool has_voters = (group_.strong().settings() != nullptr || has_batches(hello.applied)) &&
                           !mutant("voters_merge");
-  if (!has_voters && (is_asked || !link.outbound)) {
+  if (!has_voters && (is_asked || has_decided)) {
     return true;
   }
   refuse_as_foreign(

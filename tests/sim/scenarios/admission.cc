@@ -370,6 +370,32 @@ void two_wiped_meet_first(Stage& stage) {
   joining.expect_copy(1);
 }
 
+void two_wiped_begin_anew(Stage& outer) {
+  for (const bool writes : {false, true}) {
+    on_each_path(outer, [writes](Stage& stage, Joining& joining) {
+      joining.begin(HasVoters::no);
+      stage.isolate(2);
+      for (const NodeIndex node : {0U, 1U}) {
+        stage.kill(node);
+        stage.cluster().wipe(node);
+        stage.cluster().config(node).join = common_join();
+      }
+      stage.start(0);
+      stage.start(1);
+      stage.run(10 * second);
+      if (writes) {
+        stage.set(0, "theirs", "1");
+      }
+      stage.heal();
+      stage.run(20 * second);
+      for (const NodeIndex node : {0U, 1U}) {
+        writes ? stage.expect_not_ready(node) : stage.expect_value(node, "ours", "1");
+      }
+      stage.expect_redis(2, "EXISTS theirs", std::int64_t{0});
+    });
+  }
+}
+
 // ---------------------------------------------------------------- repair and restore
 
 void repair_from_named_member(Stage& stage) {
@@ -457,6 +483,9 @@ constexpr std::array of_admission{
              one_list_in_every_order},
     Scenario{"two_wiped_meet_first", "two wiped nodes wait for a slow member with the data",
              two_wiped_meet_first},
+    Scenario{"two_wiped_begin_anew",
+             "two wiped nodes that have begun a cluster stop when the third member returns",
+             two_wiped_begin_anew},
     Scenario{"repair_from_named_member", "a repair copies the named member, also after a restart",
              repair_from_named_member},
     Scenario{"repair_expires_cursors", "a repair expires a cursor, whichever member it has gone to",
