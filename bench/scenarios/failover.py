@@ -11,18 +11,17 @@ import statistics
 import time
 from typing import Any
 
-from redis_tools import port_of
+from redis_tools import ask, port_of
 
 from harness import Lab, freeze  # redis_tools has added its folder to the path
 from resp_client import Connection
-from shards import ask
 from unfit_nodes import full_disk, hung_disk, prepare_for_disk_faults
 
 FAULTS = "kill", "freeze", "full disk", "hung disk"
 
 
 def master_at(node: Any) -> str:
-    return str(ask(node, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "starling")[1].decode())
+    return ask(node, "SENTINEL GET-MASTER-ADDR-BY-NAME starling").split()[-1]
 
 
 def measure(fault: str) -> tuple[float, float]:
@@ -42,11 +41,12 @@ def measure(fault: str) -> tuple[float, float]:
         else:
             freeze(a.process)
         while master_at(b) == port_of(a) and time.monotonic() < start + 30:
-            ask(b, "INCR", "n")
+            ask(b, "INCR n")
             time.sleep(0.01)
         named = time.monotonic()
         events.read()
-        return named - start, time.monotonic() - start
+        announced = time.monotonic()
+    return named - start, announced - start
 
 
 def main() -> None:

@@ -44,7 +44,8 @@ Origin MasterChoice::choose(std::uint64_t leader, Fitness own, Now now) const {
     return {};
   }
 
-  // A node before 0.4.0 tells no choice. It names the first of the ready nodes.
+  // A node before 0.4.0 tells no choice. It names the first of the ready nodes, and follows
+  // nobody. So its vote decides.
   const std::uint64_t first =
       std::ranges::min_element(candidates, {}, &MasterCandidate::name)->process.node;
   bool has_master = false;
@@ -52,10 +53,11 @@ Origin MasterChoice::choose(std::uint64_t leader, Fitness own, Now now) const {
     has_master |= one.process == master_ && one.fitness <= Fitness::behind;
     one.votes = one.process == master_ ? 1 : 0;
     for (const Link* link : links) {
-      const std::uint64_t named = link->standing        ? link->standing->master
-                                  : link->has_heartbeat ? first
-                                                        : 0;
-      one.votes += named == one.process.node && !mutant("votes_ignored") ? 1 : 0;
+      if (!link->standing) {
+        one.votes += link->has_heartbeat && one.process.node == first ? int{wire::max_members} : 0;
+      } else if (link->standing->master == one.process.node && !mutant("votes_ignored")) {
+        ++one.votes;
+      }
     }
   }
 
@@ -79,7 +81,8 @@ bool MasterChoice::awaits_confirmation(Now now) const {
 
 bool MasterChoice::is_named_by_member() const {
   return std::ranges::any_of(replicator_.links(), [&](const Link* link) {
-    return link->standing && link->standing->master == group_.self().node;
+    return link->standing ? link->standing->master == group_.self().node
+                          : link->has_heartbeat && config_.name < link->name;
   });
 }
 

@@ -73,6 +73,9 @@ void ClusterWatch::look_at_members() {
   if (members != members_) {
     members_ = std::move(members);
     ++member_changes_;
+    if (!backend.replica().has_room_to_grow()) {
+      backend.replica().blocked_keys().wrote_everything();  // so that waiting clients get MOVED
+    }
   }
 }
 

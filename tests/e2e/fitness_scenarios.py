@@ -227,19 +227,31 @@ def scenario_member_change_redirects_only_a_lone_read(lab):
 
 
 def scenario_full_node_redirects_the_rest_of_a_pipeline(lab):
-    """a write at a full node gets MOVED, and so does all behind it; a connected cluster client goes on at another member"""
+    """without shards a full node serves reads and DEL; another write gets MOVED, and so does all behind it"""
+    a, b, c = three_members(lab, flags=["--redis-cluster"])
+    ask(a, "MSET", "k", "old", "large", "x")
+    with full_disk(a), contextlib.closing(Connection(a.doors["resp"], 2)) as client:
+        await_places({(cluster_slots, a): [b, c]})
+        replies = pipeline(client, "GET k", "DEL large", "LPOP jobs", "DEL k", "GET k")
+        check_equal(replies[:2], [b"old", 1], "a read and a delete")
+        check_equal([error_of(reply).split()[-1] for reply in replies[2:]], [b.doors["resp"]] * 3, "the targets of MOVED")
+        with contextlib.suppress(Closed, OSError):
+            check_equal(pipeline(client, "DEL k"), "no reply", "a later part of the pipeline")
+
+
+def scenario_cluster_clients_leave_a_full_member(lab):
+    """a reader and a waiting worker that are connected to a member of a shard move on when its disk is full"""
     redis = need_redis_py()
     a, b, *_ = two_shards(lab)
-    cluster_client = redis.RedisCluster("127.0.0.1", port_of(a))
-    cluster_client.set(KEY, "old")
-    with full_disk(a), contextlib.closing(Connection(a.doors["resp"], 2)) as client:
-        await_places({(cluster_slots, a): [b, lab.nodes[2]]})
-        first, *rest = pipeline(client, f"GET {KEY}", f"SET {KEY} new", f"DEL {KEY}", f"GET {KEY}")
-        check_equal((first, {error_of(reply).split()[-1] for reply in rest}), (b"old", {b.doors["resp"]}), "the replies")
-        with contextlib.suppress(Closed, OSError):
-            check_equal(pipeline(client, f"DEL {KEY}"), "no reply", "a later part of the pipeline")
-        check_equal((cluster_client.set(KEY, "newer"), ask(b, "GET", KEY)), (True, b"newer"), "a write of the cluster client")
-        check_equal(ask(a, "DEL", KEY), 1, "a delete at the full node")
+    reader = redis.RedisCluster("127.0.0.1", port_of(a))
+    reader.set(KEY, "old")
+    with contextlib.closing(Connection(a.doors["resp"], 2)) as worker:
+        worker.send([words_of("BLPOP", "{" + KEY + "}jobs", 0)])
+        eventually(lambda: b"blocked_clients:1" in ask(a, "INFO", "clients"), "the worker waits")
+        with full_disk(a):
+            check_equal(error_of(worker.read()).split()[-1], b.doors["resp"], "the target of the worker's MOVED")
+            ask(b, "SET", KEY, "new")
+            check_equal(reader.get(KEY), b"new", "a read of the cluster client")
 
 
 def scenario_split_redirects_when_the_new_member_has_the_writes(lab):

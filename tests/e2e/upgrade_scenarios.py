@@ -15,9 +15,10 @@ import time
 from balancer import balancer
 from format_scenarios import disk_format
 from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
-from recovery_scenarios import check_rebuild
+from recovery_scenarios import check_rebuild, empty_and_join
 from redis_contents import Door, check_same, contents
 from rewrite_scenarios import rewrite
+from sentinel_scenarios import await_master
 from servers import Redis
 from shards import ask, count_ready, key_in
 from strong_library_scenarios import Phase, check_jobs, node_application
@@ -193,6 +194,31 @@ def scenario_shards_of_both_versions(lab):
     for node in nodes:
         eventually(lambda: count_ready(node) == 4 and len(ask(node, "CLUSTER", "SLOTS")) == 3, f"{node.name} knows three shards")
         check_equal(node.ok("get", key), "moves", f"the moved key through {node.name}")
+
+
+def scenario_wiped_old_node(lab):
+    """an old first node that has taken writes on a new disk is refused, also when it dials back"""
+    a = new_node(lab, "a", OLD)
+    b = new_node(lab, "b", NEW, a)
+    a.ok("set", "price", "10")
+    converge(a, b)
+    b.stop()
+    empty_and_join(a).ok("set", "price", "0")
+    b.start()
+    eventually(lambda: b.metrics()['starling_peers_refused_total{reason="wrong_cluster"}'] >= 3, "b has refused a several times")
+    check_equal(b.ok("get", "price"), "10", "the price")
+
+
+def scenario_one_master_of_both_versions(lab):
+    """old and new nodes name the same master for Sentinel, and its role is master"""
+    a = new_node(lab, "a", OLD)
+    if not has_strong_keys(OLD):
+        raise SkipAnywhere("the older version has no Sentinel")
+    nodes = [a, new_node(lab, "b", NEW, a), new_node(lab, "c", OLD, a)]
+    a.stop()
+    await_master(nodes[1], *nodes[1:])
+    await_master(start(a, NEW), *nodes)
+    check_equal(ask(a, "ROLE")[0], b"master", "the role")
 
 
 def scenario_strong_keys_after_upgrade(lab):

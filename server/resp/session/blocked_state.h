@@ -27,6 +27,7 @@ enum class BlockReason : std::uint8_t {
   replication,    // WAIT, WAITAOF: peers lack writes of this node
   session_token,  // SESSION: this node lacks writes of peers
   log_sync,       // SAVE
+  handover,       // MOVED: the new owner of the slot lacks writes of this node
   batch,          // a Proxy: the last batch of strong keys is not committed yet
   // Woken by an event.
   element,         // BLPOP and the like: Waiters offers an element

@@ -47,7 +47,7 @@ std::string redirection_to_owner(Session& session, shard::Slot slot) {
            std::to_string(slot) + "; see `kvctl shard status`";
   }
   if (owner->awaits_member(Fitness::behind)) {
-    session.block(BlockReason::node_busy);
+    session.block(BlockReason::handover);
     return {};
   }
   const auto nodes = nodes_of(*owner, server, session);
@@ -77,13 +77,17 @@ bool needs_new_members(Session& session, const CommandInfo& info) {
          session.input().has_one_request() && std::exchange(known, changes) != changes;
 }
 
-// A client leaves a node with a full disk only after MOVED. Deletes run here, because they make
-// room.
+// A node with a full disk applies no writes of its peers, and a client leaves it only after MOVED.
+// Without shards the client may be no cluster client, so it can still read, and make room by DEL.
 bool needs_other_disk(Session& session, const CommandInfo& info) {
-  const bool needs_room = info.has(flag::blocking) ||
-                          ((info.has(flag::write) || runs_scripts(info)) && !frees_room(info));
-  return needs_room && session.proxy() == nullptr && session.server().is_cluster() &&
-         !session.server().backend().replica().has_room_to_grow() &&
+  Server& server = session.server();
+  if (server.backend().replica().has_room_to_grow() || session.proxy() != nullptr) {
+    return false;
+  }
+  const bool is_cluster_client =
+      server.shard().served() != nullptr || session.client.known_member_changes;
+  const bool deletes_keys = frees_room(info) && info.group == Group::generic;
+  return (is_cluster_client || info.has(flag::blocking) || (may_write(info) && !deletes_keys)) &&
          !master_of_own_shard(session).is_asked;
 }
 
