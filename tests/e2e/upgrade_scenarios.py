@@ -205,7 +205,7 @@ def scenario_wiped_old_node(lab):
     b.stop()
     empty_and_join(a).ok("set", "price", "0")
     b.start()
-    eventually(lambda: b.metrics()['starling_peers_refused_total{reason="wrong_cluster"}'] >= 3, "b has refused a several times")
+    eventually(lambda: b.metrics()['starling_rejected_total{door="peer",reason="wrong_cluster"}'] >= 3, "b has refused a several times")
     check_equal(b.ok("get", "price"), "10", "the price")
 
 

@@ -44,6 +44,7 @@ RepairSource source_by_keys(Session& session, const StatusView& view) {
   std::erase_if(members, [](const MemberCheck& member) { return !member.problems().empty(); });
   for (MemberCheck& source : members) {
     std::size_t equal = 1;
+    bool is_ambiguous = false;
     const bool is_addressed = source.session().globals().nodes == session.globals().nodes;
     for (auto other = members.begin(); other != members.end() && !is_addressed; ++other) {
       if (&*other != &source) {
@@ -52,7 +53,14 @@ RepairSource source_by_keys(Session& session, const StatusView& view) {
           return failed(found.error());
         }
         equal += found->lagging.empty() && found->diverged.empty() ? 1 : 0;
+        is_ambiguous |= !view.has_join && !found->diverged.empty() &&
+                        other->session().globals().nodes != session.globals().nodes;
       }
+    }
+    if (is_ambiguous) {
+      return no_majority(
+          session,
+          "the other members differ, and a node before 0.4.0 copies any of them; upgrade it first");
     }
     if (!is_addressed && 2 * equal > members.size()) {
       return source.name();
@@ -69,6 +77,9 @@ RepairSource source_by_majority(Session& session, const StatusView& view) {
   };
   if (std::ranges::none_of(view.members, is_source)) {
     return "";
+  }
+  if (!view.has_join) {  // a node before 0.4.0 ignores the name, so all others must be equal
+    return source_by_keys(session, view);
   }
   const auto answer = ask(session, {.code = CommandCode::status, .number = 1});
   const StatusView compared = parse_status(answer.value_or("")).value_or(StatusView());

@@ -55,7 +55,25 @@ bool Replicator::is_stranger(const wire::Hello& hello) const {
     nodes = writers_in(hello.applied);
   }
   nodes.push_back(hello.node);
-  return !has_member_among(nodes);
+  if (!has_member_among(nodes)) {
+    return true;
+  }
+  // One list alone may come from such a node, too. So where voters are at stake, data that has no
+  // writer in common needs both lists, and never has voters on both sides.
+  const int sides_with_voters =
+      int{has_batches(group_.applied())} + int{has_batches(hello.applied)};
+  const bool shares_origin = std::ranges::any_of(hello.applied.components(), [&](const auto& one) {
+    return group_.applied().at(one.origin) > 0;
+  });
+  if (sides_with_voters == 0 || shares_origin || group_.applied().empty() ||
+      hello.applied.empty() || mutant("one_list_proves_membership")) {
+    return false;
+  }
+  const NodeIds ours = writers_in(group_.applied());
+  const NodeIds theirs = writers_in(hello.applied);
+  return std::ranges::find_first_of(ours, theirs) == ours.end() &&
+         (sides_with_voters == 2 || members_.find(hello.node) == nullptr ||
+          std::ranges::count(hello.members, node_, &wire::Member::node) == 0);
 }
 
 // True if neither this node nor a peer has data.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "crdt/varint.h"
+#include "server/replica/base/facts.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/strong_stage.h"
 #include "tests/sim/world/feed_reader.h"
@@ -220,6 +221,7 @@ struct Stranger {
   HasVoters cluster;
   HasVoters own;
   bool has_keys = true;
+  bool lists_members = false;  // as after a refusal while it ran 0.3.0
 };
 
 void play_stranger(Stage& stage, Joining& joining, Stranger stranger) {
@@ -238,13 +240,18 @@ void play_stranger(Stage& stage, Joining& joining, Stranger stranger) {
     stage.cluster().judge().keep_apart(node);
   }
   stage.cluster().config(node).join = common_join();
+  if (stranger.lists_members) {
+    const auto members = stage.cluster().disk(1).get_fact(replica::fact_members);
+    (void)stage.cluster().disk(node).put_fact(replica::fact_members, members.value().value());
+  }
   joining.restart(node);
   if (merges) {
     joining.expect_merge(node);
     return;
   }
   joining.expect_apart();
-  stage.expect(stage.view(node).peers.empty(), "I13", "the stranger has learned the members");
+  stage.expect(stage.view(node).peers.empty() || stranger.lists_members, "I13",
+               "the stranger has learned the members");
   if (stranger.cluster == HasVoters::yes) {
     stage.expect_redis(1, "GET s:lock", std::string("holder"));
   }
@@ -252,8 +259,15 @@ void play_stranger(Stage& stage, Joining& joining, Stranger stranger) {
 
 void joiner_is_stranger(Stage& outer) {
   using enum HasVoters;
-  for (const Stranger stranger :
-       {Stranger{no, no}, {yes, no}, {no, yes}, {yes, yes}, {no, yes, false}, {yes, yes, false}}) {
+  for (const Stranger stranger : {Stranger{no, no},
+                                  {yes, no},
+                                  {no, yes},
+                                  {yes, yes},
+                                  {no, yes, false},
+                                  {yes, yes, false},
+                                  {yes, no, true, true},
+                                  {no, yes, true, true},
+                                  {yes, yes, true, true}}) {
     on_each_path(outer, [stranger](Stage& stage, Joining& joining) {
       play_stranger(stage, joining, stranger);
     });
