@@ -145,11 +145,15 @@ void Consensus::check_progress(bool is_stalled, Now now) {
                 [&](std::uint64_t node) { return replicator_.link_to(node) == nullptr; });
   const strong::RaftState& state = voter_->state();
   const std::uint64_t applied = group_.applied().at(instance_.origin);
-  succession_.update({.is_stalled = is_stalled || !voter_->committed(group_.applied()).empty(),
-                      .awaited_sync = voter_->awaited_sync(),
-                      .awaited_dot = applied < state.last_dot(state.last_index()) ? applied + 1 : 0,
-                      .knows_leader = voter_->leader() != 0},
-                     std::move(connected), voters.size(), now);
+  const std::uint64_t logged = state.last_dot(state.last_index());
+  // Only the vote of a rolled-back voter elects such a leader, and it could never propose.
+  const bool lacks_commits = leadership() && logged < applied;
+  succession_.update(
+      {.is_stalled = is_stalled || lacks_commits || !voter_->committed(group_.applied()).empty(),
+       .awaited_sync = voter_->awaited_sync(),
+       .awaited_dot = applied < logged ? applied + 1 : 0,
+       .knows_leader = voter_->leader() != 0},
+      std::move(connected), voters.size(), now);
   if (!succession_.is_eligible() && !succession_.successors().empty()) {
     hand_over(now);
   }

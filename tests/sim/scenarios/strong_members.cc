@@ -236,6 +236,31 @@ void rolled_back_voter_without_leader(Stage& stage) {
   expect_rollback_noticed(stage, 1, std::move(copy));
 }
 
+// All voters restart. The two that lack a commit elect one of them before they hear the third.
+void leader_elected_by_old_copy(Stage& stage) {
+  const NodeIndex complete = strong_cluster(stage);
+  const NodeIndex restored = other_voter(complete);
+  const NodeIndex lagging = other_voter(complete, 2);
+  stage.run(2 * second);
+  auto copy = stage.cluster().disk(restored).backup();
+  stage.kill(lagging);
+  stage.expect_redis(complete, "INCR s:id", std::int64_t{1});
+  stage.run(2 * second);
+  stage.kill(complete);
+  stage.kill(restored);
+  stage.cluster().restore(restored, std::move(copy));
+  stage.cluster().network.drop([=](std::size_t from, std::size_t to, const wire::PeerMessage& one) {
+    return (from == complete || to == complete) && std::holds_alternative<wire::Strong>(one);
+  });
+  for (const NodeIndex voter : {complete, restored, lagging}) {
+    stage.start(voter);
+  }
+  stage.run(2 * second);
+  drop_nothing(stage);
+  stage.run(15 * second);
+  stage.expect_redis(complete, "INCR s:id", std::int64_t{2});
+}
+
 void stopping_leader(Stage& stage) {
   const NodeIndex leader = strong_cluster(stage);
   const auto before = stage.begin(other_voter(leader), "INCR s:id");
@@ -317,6 +342,8 @@ constexpr std::array of_strong_members{
              rolled_back_voter},
     Scenario{"rolled_back_voter_without_leader", "any member can tell that a voter is rolled back",
              rolled_back_voter_without_leader},
+    Scenario{"leader_elected_by_old_copy", "a leader whose Raft log lacks a commit is replaced",
+             leader_elected_by_old_copy},
     Scenario{"stopping_leader", "a leader that stops hands over, and no request fails",
              stopping_leader},
     Scenario{"voters_behind_a_partition", "most members do not forget a voter",
