@@ -227,7 +227,9 @@ void Engine::note_token(const wire::Response& response, const Call* call) {
                : response.repeated || (error->reason != wire::ErrorReason::foreign_token &&
                                        is_of_commands(from_wire(*error).code));
   };
-  const bool is_used = call != nullptr && std::ranges::all_of(response.results, shows_data);
+  // A client without a session still needs the tokens for `wait_for_replicas`.
+  const bool is_used = call != nullptr && (call->keeps_session || !options_.session) &&
+                       std::ranges::all_of(response.results, shows_data);
   const std::lock_guard lock(client_.mutex);
   client_.peer_name = node_name_;
   client_.tokens.join(response.shard, is_used ? response.token : VersionVector());

@@ -450,7 +450,8 @@ TEST_CASE("a session can be reset, and switched off for a client or for a call")
     return !server.requests().back().token.empty();
   };
   Client client(options_for({server.address()}));
-  CHECK_FALSE(sends_token(client));
+  CHECK_FALSE(sends_token(client, {.session = false}));
+  CHECK_FALSE(sends_token(client));  // the first call has added nothing
   CHECK_FALSE(sends_token(client, {.session = false}));
   CHECK(sends_token(client));
 
