@@ -10,11 +10,13 @@ namespace {
 
 constexpr std::uint64_t max_probe_us = 2 * second_us;
 constexpr std::uint64_t max_tick_gap_us = 2 * second_us;  // ticks come once a second at least
+constexpr std::uint64_t max_election_us = 2 * second_us;
 constexpr std::uint64_t max_disk_wait_us = 5 * second_us;
 
 }  // namespace
 
-void FitnessMonitor::update(const Effects& effects, Now now) {
+void FitnessMonitor::update(const Effects& effects, std::uint64_t without_leader_us, Now now) {
+  lacks_leader_ = without_leader_us >= max_election_us && !mutant("fit_without_leader");
   const std::uint64_t passed_us = now.monotonic_us - std::exchange(updated_us_, now.monotonic_us);
   if (passed_us > max_tick_gap_us && !mutant("pause_unnoticed")) {
     probing_since_us_ = now.monotonic_us;
@@ -97,7 +99,8 @@ Fitness FitnessMonitor::own(Now now) const {
       !checkpoints_.failure().empty() || checkpoints_.started_full()) {
     return Fitness::cannot_store;
   }
-  return is_probing(now) || member_ahead(now) != nullptr ? Fitness::behind : Fitness::fit;
+  const bool is_behind = is_probing(now) || lacks_leader_ || member_ahead(now) != nullptr;
+  return is_behind ? Fitness::behind : Fitness::fit;
 }
 
 // A node before 0.4.0 is fit when it is ready.
@@ -116,8 +119,10 @@ bool FitnessMonitor::is_silent(std::uint64_t heard_us, Now now) const {
 }
 
 bool FitnessMonitor::hears_fit_member(Now now) const {
-  return std::ranges::any_of(replicator_.links(),
-                             [&](const Link* link) { return of(*link, now) == Fitness::fit; });
+  return std::ranges::any_of(replicator_.links(), [&](const Link* link) {
+    return of(*link, now) == Fitness::fit &&
+           (!link->resp_address.empty() || config_.resp_address.empty());
+  });
 }
 
 }  // namespace starling::replica

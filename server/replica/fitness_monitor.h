@@ -28,11 +28,13 @@ class FitnessMonitor {
         probing_since_us_(now.monotonic_us) {}
 
   // Call this in each tick, when the effects have its record and its checkpoint.
-  void update(const Effects& effects, Now now);
+  // `without_leader_us` is 0 unless there are strong keys.
+  void update(const Effects& effects, std::uint64_t without_leader_us, Now now);
   void synced(std::uint64_t position);
 
   [[nodiscard]] Fitness own(Now now) const;
   [[nodiscard]] Fitness of(const Link& link, Now now) const;
+  // True if clients of this node could go to a fit member.
   [[nodiscard]] bool hears_fit_member(Now now) const;
   // A connected node that was last heard at `heard_us` counts as silent.
   [[nodiscard]] bool is_silent(std::uint64_t heard_us, Now now) const;
@@ -44,6 +46,8 @@ class FitnessMonitor {
   [[nodiscard]] const Link* member_ahead(Now now) const;
   // True if this process has had the writes of the connected members at some time.
   [[nodiscard]] bool has_caught_up() const { return has_caught_up_; }
+  // True if strong keys have had no leader here for longer than an election takes.
+  [[nodiscard]] bool lacks_leader() const { return lacks_leader_; }
   // True if a sync, or a checkpoint for which writes wait, takes too long or has just done so.
   [[nodiscard]] bool is_disk_stalled(Now now) const { return now.monotonic_us < stalled_until_us_; }
 
@@ -60,6 +64,7 @@ class FitnessMonitor {
   std::uint64_t updated_us_;
   std::optional<std::uint64_t> probing_since_us_;
   bool has_caught_up_ = false;
+  bool lacks_leader_ = false;
 
   // Positions of the log.
   std::uint64_t synced_ = 0;

@@ -15,6 +15,7 @@ struct MasterCandidate {
   std::string_view name;
   Fitness fitness = Fitness::not_serving;
   int votes = 0;
+  bool is_master = false;  // for this node, or for another member while this node has none
 };
 
 }  // namespace
@@ -48,22 +49,22 @@ Origin MasterChoice::choose(std::uint64_t leader, Fitness own, Now now) const {
   // nobody. So its vote decides.
   const std::uint64_t first =
       std::ranges::min_element(candidates, {}, &MasterCandidate::name)->process.node;
-  bool has_master = false;
   for (MasterCandidate& one : candidates) {
-    has_master |= one.process == master_ && one.fitness <= Fitness::behind;
-    one.votes = one.process == master_ ? 1 : 0;
+    one.is_master = one.process == master_;
+    one.votes = one.is_master ? 1 : 0;
     for (const Link* link : links) {
       if (!link->standing) {
         one.votes += link->has_heartbeat && one.process.node == first ? int{wire::max_members} : 0;
       } else if (link->standing->master == one.process.node && !mutant("votes_ignored")) {
         ++one.votes;
+        one.is_master |= master_ == Origin() && link->node != one.process.node;
       }
     }
   }
 
   // A master that lags is as good as a fit node, because it has the latest writes of its clients.
   const auto rank = [&](const MasterCandidate& one) {
-    const bool is_kept = has_master && one.process == master_;
+    const bool is_kept = one.is_master && one.fitness == Fitness::behind;
     const Fitness counted = is_kept ? Fitness::fit : one.fitness;
     const bool leads = one.process.node == leader && counted == Fitness::fit;
     return std::tuple(counted, !leads, mutant("master_fails_back") ? 0 : -one.votes, one.fitness,

@@ -129,7 +129,8 @@ Effects Replica::Impl::end_tick(Now now) {
   if (readiness_.joined()) {
     group_->disk_format().note_joined();
   }
-  fitness_.update(effects, now);
+  const bool has_rules = group_->strong().rules() != nullptr;
+  fitness_.update(effects, has_rules ? strong_.forwarder().without_leader_us(now) : 0, now);
   replicator_.set_standing(standing(now));
   for (const DigestRound& round : digests_.take_finished(now)) {
     pending_.reply(round.client, round.client_request, {wire::Result(status(now, &round))});

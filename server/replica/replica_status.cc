@@ -432,6 +432,9 @@ void Replica::Impl::note_fitness(View& view, Now now) const {
     problems.push_back({Problem::Code::behind, "asking the other members for missed writes"});
   } else if (const Link* ahead = fitness_.member_ahead(now)) {
     problems.push_back({Problem::Code::behind, "catching up with the writes of " + ahead->name});
+  } else if (fitness_.lacks_leader() && sends_away) {
+    problems.push_back({Problem::Code::behind,
+                        "another member hears the leader of strong keys, but this node does not"});
   }
   if (fitness_.is_disk_stalled(now)) {
     problems.push_back({Problem::Code::disk_stalled,

@@ -63,7 +63,10 @@ std::optional<SentinelNode> Sentinel::followed_master() {
   const bool follows = standing.has_sentinel_clients && standing.master != replica.node() &&
                        !replica.master_choice().is_named_by_member() &&
                        server_.shard().served() == nullptr;
-  return follows ? view().master : std::nullopt;
+  auto master = follows ? view().master : std::nullopt;
+  const auto [host, port] = split_address(server_.options().member_address);
+  const bool is_behind_same_proxy = master && master->host == host && master->port == port;
+  return is_behind_same_proxy ? std::nullopt : std::move(master);
 }
 
 void Sentinel::sweep() {
@@ -120,29 +123,21 @@ void Sentinel::publish(std::string_view channel, const std::string& message) {
 void Sentinel::dismiss_clients(const SentinelView& view) {
   Backend& backend = server_.backend();
   const wire::Standing standing = backend.replica().standing(backend.now());
-  if (!standing.has_sentinel_clients || !view.master || server_.sessions().empty()) {
+  if (!standing.has_sentinel_clients) {
     return;
   }
-  const bool is_master = view.master->node == backend.replica().node();
-  if (is_master || standing.fitness != Fitness::cannot_store) {
-    last_dismissed_.reset();
-  } else if (!last_dismissed_) {
-    last_dismissed_ = server_.sessions().rbegin()->first;
-  }
+  const bool is_master = standing.master == backend.replica().node();
+  const bool is_replaced = !is_master && standing.fitness == Fitness::cannot_store;
+  const bool has_just_been_replaced = !std::exchange(is_replaced_, is_replaced) && is_replaced;
   const bool has_witness = is_master && is_settled_ && !previous_ &&
                            std::ranges::any_of(view.replicas, [&](const auto& one) {
-                             return !has_same_address(one, *view.master);
+                             return !has_same_address(one, *master_);
                            });
   for (const auto& [id, session] : server_.sessions()) {
     const Subscriptions& subscriptions = session->subscriptions();
-    const bool is_dismissed = subscriptions.any()
-                                  ? has_witness && subscriptions.patterns().contains("[-+]odown")
-                                  : id <= last_dismissed_.value_or(0);
-    // A request that may have taken effect keeps its connection until it is answered.
-    if (is_dismissed && session->proxy() == nullptr && !session->runs_long_command() &&
-        !session->forwarding().is_active()) {
-      session->close();
-      session->schedule_flush();
+    if (subscriptions.any() ? has_witness && subscriptions.patterns().contains("[-+]odown")
+                            : has_just_been_replaced && session->proxy() == nullptr) {
+      session->dismiss();
     }
   }
 }

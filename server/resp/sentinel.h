@@ -50,8 +50,7 @@ class Sentinel {
   std::optional<SentinelNode> previous_;  // the former master, until the change is announced
   std::vector<SentinelNode> replicas_;    // as announced
   bool is_settled_ = false;               // the master has been the same since the latest sweep
-  // While this node is replaced for its disk: clients up to this id are disconnected.
-  std::optional<std::uint64_t> last_dismissed_;
+  bool is_replaced_ = false;              // this node cannot store, and names another master
 };
 
 }  // namespace starling::resp

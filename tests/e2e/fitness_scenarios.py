@@ -6,8 +6,8 @@ import os
 import signal
 import time
 
-from harness import PATIENCE, check, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
-from resp_client import Closed, Connection
+from harness import PATIENCE, check, check_equal, check_in_time, count_up, cut_off, eventually, freeze, need_redis_py
+from resp_client import Connection
 from shards import ask, count_ready, error_of, key_in, words_of
 from unfit_nodes import full_disk, hung_disk, prepare_for_disk_faults
 
@@ -235,8 +235,9 @@ def scenario_full_node_redirects_the_rest_of_a_pipeline(lab):
         replies = pipeline(client, "GET k", "DEL large", "LPOP jobs", "DEL k", "GET k")
         check_equal(replies[:2], [b"old", 1], "a read and a delete")
         check_equal([error_of(reply).split()[-1] for reply in replies[2:]], [b.doors["resp"]] * 3, "the targets of MOVED")
-        with contextlib.suppress(Closed, OSError):
-            check_equal(pipeline(client, "DEL k"), "no reply", "a later part of the pipeline")
+        later = error_of(pipeline(client, "SET k new", "DEL k")[0]), error_of(pipeline(client, "DEL k")[0])
+        check_in_time(all(error.startswith("MOVED") for error in later), f"a later part of the pipeline gets {later}")
+        eventually(lambda: pipeline(client, "GET k") == [b"old"], "the connection serves reads again")
 
 
 def scenario_cluster_clients_leave_a_full_member(lab):

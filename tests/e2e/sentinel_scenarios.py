@@ -1,15 +1,18 @@
 """Clients for Redis Sentinel, unmodified, with the Redis ports of the nodes as their Sentinels."""
 
+import concurrent.futures
 import contextlib
 import signal
 import subprocess
+import time
 
 from certificates import Authority
 from harness import PATIENCE, check, check_contains, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
 from node_client_scenarios import installed
-from resp_client import NIL_ARRAY, Connection
+from resp_client import NIL_ARRAY, Closed, Connection
 from shards import ShardedCluster, ask
 from strong_library_scenarios import Cluster, Phase, need_library
+from strong_scenarios import add_rule
 from unfit_nodes import full_disk, prepare_for_disk_faults
 
 NAME = "starling"  # of the cluster
@@ -95,6 +98,28 @@ def scenario_node_redis_leaves_a_hung_master(lab):
         freeze(a.process)
         phase.wait(lambda: phase.counts("wrote")["b"] > 0, "node-redis writes at b")
     a.process.send_signal(signal.SIGCONT)
+
+
+def scenario_busy_clients_leave_a_full_leader(lab):
+    """clients that always wait for the leader of strong keys are disconnected, too, when their node's disk is full"""
+    nodes = []
+    for name in "abc":
+        nodes.append(prepare_for_disk_faults(lab, name, join=nodes[:1]).start())
+    eventually(lambda: all(count_up(node) == 2 for node in nodes), "all are connected")
+    leader = add_rule(nodes)[0]
+    await_master(leader, *nodes)
+
+    def increment_until_closed(client):
+        with contextlib.closing(client), contextlib.suppress(Closed, ConnectionError):
+            end = time.monotonic() + PATIENCE
+            while time.monotonic() < end:
+                client.ask(b"INCR", b"s:n")
+            return "still connected"
+
+    with concurrent.futures.ThreadPoolExecutor(6) as pool:
+        results = pool.map(increment_until_closed, [Connection(leader.doors["resp"], 2) for _ in range(6)])
+        with full_disk(leader):
+            check_equal(list(results), [None] * 6, "the clients")
 
 
 def scenario_redis_py_leaves_a_full_master(lab):

@@ -1,5 +1,6 @@
 """Fixed shards on real nodes: routing, lost and conflicting shards, and what each other feature does with them."""
 
+import contextlib
 import json
 import subprocess
 import time
@@ -284,7 +285,10 @@ def scenario_pubsub(lab):
     one, _, two, spare = cluster.nodes
     pattern = subscriber(two, "PSUBSCRIBE sport.*")
     listeners = [subscriber(node, "SUBSCRIBE news") for node in cluster.nodes]
-    eventually(lambda: ask(one, "PUBSUB NUMSUB news") == [b"news", 4], "the publisher knows all subscribers")
+    check_equal([ask(node, "PUBSUB NUMSUB news")[1] for node in cluster.nodes], [1] * 4, "the subscribers of each node")
+    # Each node tells its subscriptions in order, and only PUBLISH counts those of other nodes.
+    listeners_of_probe = [subscriber(node, "SUBSCRIBE probe") for node in cluster.nodes]
+    eventually(lambda: ask(one, "PUBLISH probe x") == len(listeners_of_probe), "the publisher knows all subscribers")
     check_equal(Client(one).pipeline(*(f"PUBLISH news {number}" for number in range(200))), [4] * 200, "the numbers of receivers")
     for listener in listeners:
         check_equal([int(listener.read()[2]) for _ in range(200)], list(range(200)), "the messages")
@@ -293,7 +297,9 @@ def scenario_pubsub(lab):
 
     check_equal(Client(one).pipeline("SSUBSCRIBE a", "SPUBLISH a x", "SSUBSCRIBE b c"), [moved("a", two)] * 2 + [CROSSSLOT], "at s1")
     sharded = subscriber(spare, "SSUBSCRIBE a")
-    eventually(lambda: ask(two, "PUBSUB SHARDNUMSUB a") == [b"a", 1], "the other member knows the subscriber")
+    check_equal([ask(node, "PUBSUB SHARDNUMSUB a")[1] for node in (two, spare)], [0, 1], "the subscribers of each member")
+    with contextlib.closing(subscriber(spare, "SSUBSCRIBE {a}probe")):
+        eventually(lambda: ask(two, "SPUBLISH {a}probe x") == 1, "the other member knows the subscriber")
     check_equal(one.ok("redis", "SPUBLISH", "a", "hello"), "1", "SPUBLISH by kvctl")
     check_equal(sharded.read(), [b"smessage", b"a", b"hello"], "the message of a shard channel")
 

@@ -314,3 +314,11 @@ def scenario_entry_in_the_batch_of_the_first_try(lab):
         leader.process.send_signal(signal.SIGCONT)
         check_equal(writer.reply(), b"2-0", "XADD")
         check_equal(reader.reply(), [[b"s:events", [[b"2-0", [b"f", b"new"]]]]], "XREAD")
+
+
+def scenario_try_at_a_paused_leader(lab):
+    """CLIENT PAUSE at the leader delays no try of another node's client, which might be gone when the pause ends"""
+    leader, member, _ = add_rule(lab.cluster("a", "b", "c"))
+    ask(member, "RPUSH s:jobs job1")
+    ask(leader, "CLIENT PAUSE 600000 WRITE")
+    check_equal(ask(member, "BLPOP s:jobs 0"), [b"s:jobs", b"job1"], "BLPOP")

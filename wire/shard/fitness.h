@@ -11,7 +11,7 @@ namespace starling {
 // The best comes first. The numbers are part of the peer protocol.
 enum class Fitness : std::uint8_t {
   fit = 1,
-  behind = 2,        // it lacks writes that another member has had for a while
+  behind = 2,        // it lacks writes of another member, or the leader of strong keys
   cannot_store = 3,  // its disk is full or hangs
   silent = 4,        // it is connected, but sends nothing. Only another node can tell
   not_serving = 5,   // it refuses clients, or it is not connected

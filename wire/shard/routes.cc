@@ -5,12 +5,16 @@
 namespace starling::shard {
 
 void Route::keep_fittest_ready() {
+  const auto serves_redis = [](const Member& one) { return !one.resp_address.empty(); };
+  const bool has_redis = std::ranges::any_of(members, serves_redis);
   Fitness best = Fitness::silent;
   for (const Member& member : members) {
-    best = member.is_ready ? std::min(best, member.fitness) : best;
+    if (member.is_ready && serves_redis(member) == has_redis) {
+      best = std::min(best, member.fitness);
+    }
   }
   for (Member& member : members) {
-    member.is_ready = member.is_ready && member.fitness == best;
+    member.is_ready = member.is_ready && member.fitness <= best;
   }
 }
 

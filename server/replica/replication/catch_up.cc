@@ -36,8 +36,7 @@ void CatchUp::greeted(std::uint64_t node) {
   member.has_stopped = false;
 }
 
-void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime time,
-                    std::uint64_t now_us) {
+void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime time) {
   const auto known = members_.find(node);
   if (known == members_.end()) {
     return;
@@ -47,7 +46,7 @@ void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime
     member.is_connected = true;
     member.waited_us = 0;
   }
-  member.heard_us = now_us;
+  member.latest_sent_us = time.sent_us;
   reach(member);
   if (!member.goal_us || !member.goal.leq(applied)) {
     member.goal = applied;
@@ -64,20 +63,17 @@ void CatchUp::reach(Progress& member) const {
   }
 }
 
-std::optional<std::uint64_t> CatchUp::reached_report_us(std::uint64_t node) const {
+// The time of arrival does not count, because then a member that hangs or is late would make all
+// others lag.
+bool CatchUp::lags(std::uint64_t node) const {
   const auto known = members_.find(node);
   if (known == members_.end()) {
-    return std::nullopt;
+    return false;
   }
   const Progress& member = known->second;
-  return member.goal_us && member.goal.leq(applied_) ? member.goal_sent_us : member.reached_sent_us;
-}
-
-// The age is not measured up to now, because then a member that hangs would make all others lag.
-bool CatchUp::lags(std::uint64_t node) const {
-  const auto reached_us = reached_report_us(node);
-  return members_.contains(node) &&
-         (!reached_us || *reached_us + 2 * second_us < members_.at(node).heard_us);
+  const std::optional<std::uint64_t> reached_us =
+      member.goal_us && member.goal.leq(applied_) ? member.goal_sent_us : member.reached_sent_us;
+  return !reached_us || *reached_us + 2 * second_us < member.latest_sent_us;
 }
 
 void CatchUp::disconnected(std::uint64_t node) {

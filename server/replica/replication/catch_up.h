@@ -46,8 +46,7 @@ class CatchUp {
     std::uint64_t sent_us = 0;
     std::uint64_t open_write_us = 0;  // the report may lack writes that have begun so long before
   };
-  void heard(std::uint64_t node, const VersionVector& applied, ReportTime time,
-             std::uint64_t now_us);
+  void heard(std::uint64_t node, const VersionVector& applied, ReportTime time);
   void disconnected(std::uint64_t node);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
@@ -57,10 +56,8 @@ class CatchUp {
   std::vector<std::uint64_t> update(const Members& members, bool copies_state,
                                     std::uint64_t now_us);
 
-  // When the member has sent the latest report that this node has reached. Empty if it has reached
-  // none since the member's Hello.
-  [[nodiscard]] std::optional<std::uint64_t> reached_report_us(std::uint64_t node) const;
-  // True if that report was more than two seconds old when the latest one came (R14.1).
+  // True if this node has reached no report since the member's Hello, or only one that was sent
+  // more than two seconds before the latest (R14.1).
   [[nodiscard]] bool lags(std::uint64_t node) const;
 
   // True while this node waits for a member that is unreachable, or of which it has reached no
@@ -78,7 +75,7 @@ class CatchUp {
     std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
     std::uint64_t goal_sent_us = 0;           // `goal_us` without the age of an open write
     std::optional<std::uint64_t> reached_sent_us;
-    std::uint64_t heard_us = 0;
+    std::uint64_t latest_sent_us = 0;
     std::uint64_t waited_us = 0;  // behind the member, since its last heartbeat
     bool is_connected = false;
     bool has_stopped = false;

@@ -6,6 +6,7 @@
 #include "server/resp/session/permissions.h"
 #include "server/resp/session/redirection.h"
 #include "server/resp/session/session.h"
+#include "server/resp/strong/proxy.h"
 #include "server/resp/table/command_keys.h"
 #include "server/resp/table/refusals.h"
 #include "server/resp/table/request_problems.h"
@@ -127,7 +128,8 @@ bool passes_subscriber_mode(Session& session, const CommandInfo& info) {
 bool passes_pause(Session& session, const CommandInfo& info, Args args) {
   const Pause& pause = session.server().pause();
   const std::uint64_t now_us = session.request().now_us();
-  if (now_us >= pause.until_us) {
+  // A try must not wait: its client may be gone when the pause ends.
+  if (now_us >= pause.until_us || (session.proxy() != nullptr && session.proxy()->runs_try())) {
     return true;
   }
   const bool writes = counts_as_write(session, info, args);
@@ -157,10 +159,6 @@ bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
     count_rejected(session, info);
     session.reply().error(error);
     info.name == "exec" ? session.multi().reset() : session.multi().abort();
-  }
-  // A later part of the pipeline must not run here, before the part that the client sends again.
-  if (session.client.is_sent_away && session.input().upcoming().empty() && !session.is_blocked()) {
-    session.close();
   }
   return error.empty() && !session.is_blocked();
 }

@@ -34,8 +34,12 @@ struct RequestSlot {
   }
 };
 
-std::string moved_to(shard::Slot slot, const ClusterNode& node) {
-  return "MOVED " + std::to_string(slot) + " " + node.host + ":" + std::to_string(node.port);
+std::string address_of(const ClusterNode& node) {
+  return node.host + ":" + std::to_string(node.port);
+}
+
+std::string moved_to(shard::Slot slot, const std::string& address) {
+  return "MOVED " + std::to_string(slot) + " " + address;
 }
 
 // Blocks the client while the new owner of the slot lacks the plan, or this node's earlier writes.
@@ -55,7 +59,7 @@ std::string redirection_to_owner(Session& session, shard::Slot slot) {
     return "CLUSTERDOWN no ready member of shard " + owner->claim.name + ", which owns slot " +
            std::to_string(slot) + ", is reachable; other slots are served";
   }
-  return moved_to(slot, nodes.front());
+  return moved_to(slot, address_of(nodes.front()));
 }
 
 ClusterNode master_of_own_shard(Session& session) {
@@ -114,9 +118,18 @@ std::string redirection_of(Session& session, const CommandInfo& info, Args args)
       return redirection_to_owner(session, *slot.first);
     }
   }
-  session.client.is_sent_away = session.client.is_sent_away || needs_other_disk(session, info);
-  return session.client.is_sent_away || needs_new_members(session, info)
-             ? moved_to(*slot.first, master_of_own_shard(session))
+  // Nothing tells where a pipeline ends. Its later commands must not run before the client has sent
+  // the earlier ones again, even if the disk has room by then.
+  ClientSettings& client = session.client;
+  if (needs_other_disk(session, info)) {
+    client.moved_to = address_of(master_of_own_shard(session));
+    client.moved_until_us = session.request().now_us() + replica::second_us;
+  }
+  if (session.request().now_us() < client.moved_until_us) {
+    return moved_to(*slot.first, client.moved_to);
+  }
+  return needs_new_members(session, info)
+             ? moved_to(*slot.first, address_of(master_of_own_shard(session)))
              : "";
 }
 

@@ -190,7 +190,7 @@ void Session::finish_request() {
   effects_.write_audit(remote_);
   executor_.end_request();
   forwarding_.end_request();
-  is_closing_ = is_closing_ || is_killed_;
+  is_closing_ = is_closing_ || is_killed_ || (is_dismissed_ && !forwarding_.is_active());
   blocked_.end_request();
   request_.end(multi_.is_open(), proxy_ != nullptr);
   if (tracking) {
@@ -311,6 +311,14 @@ void Session::kill() {
   if (!forwarding_.is_trying() || hang_up()) {
     close();
     schedule_flush();  // the listener looks at sessions with pending output
+  }
+}
+
+void Session::dismiss() {
+  is_dismissed_ = true;
+  if (!forwarding_.is_active() && !runs_long_command()) {
+    close();
+    schedule_flush();
   }
 }
 

@@ -32,9 +32,11 @@ struct ClientSettings {
   bool no_evict = false;
   bool no_touch = false;
   bool awaits_shutdown = false;  // it has sent SHUTDOWN
-  bool is_sent_away = false;     // a write got MOVED because the disk is full
   // After READONLY: Server::member_changes() when the client learned the nodes of the cluster.
   std::optional<std::uint64_t> known_member_changes;
+  // After a MOVED for a full disk: its address, which the rest of the pipeline gets, too.
+  std::string moved_to;
+  std::uint64_t moved_until_us = 0;
 };
 
 enum class ProtocolError : std::uint8_t { none, malformed, http, tls };
@@ -114,6 +116,7 @@ class Session {
   // No further request runs. The listener closes the connection after the last byte of output.
   void close();
   void kill();         // the same, but after the reply to a try that is on its way
+  void dismiss();      // the same, but after the replies of all requests that have begun
   void client_gone();  // also aborts a long command that only reads
   [[nodiscard]] bool closing() const { return is_closing_; }
   [[nodiscard]] ProtocolError protocol_error() const { return protocol_error_; }
@@ -162,6 +165,7 @@ class Session {
   bool is_flush_scheduled_ = false;
   bool has_hung_up_ = false;
   bool is_killed_ = false;
+  bool is_dismissed_ = false;
   bool are_replies_lost_ = false;
   bool is_closing_ = false;
   ProtocolError protocol_error_ = ProtocolError::none;

@@ -129,6 +129,29 @@ void master_stands_still(Stage& stage) {
   expect_master(stage, 1, {0, 1, 2});
 }
 
+void member_is_late(Stage& stage) {
+  sentinel_cluster(stage);
+  stage.cluster().network.slow(2, 2500 * ms);
+  for (int step = 0; step < 100; ++step) {
+    stage.set(0, "k", "new");
+    stage.run(100 * ms);
+    expect_fitness(stage, 0, Fitness::fit);
+    expect_fitness(stage, 1, Fitness::fit);
+  }
+}
+
+void member_hears_no_leader(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage, 4);
+  stage.cluster().network.block(leader, 3);
+  stage.run(4 * second);
+  expect_fitness(stage, 3, Fitness::behind);
+  expect_fitness(stage, other_voter(leader), Fitness::fit);
+  stage.expect(!stage.view(3).not_ready.empty(), "R14.3", "n3 is ready beside a fit member");
+  stage.isolate(3);
+  stage.run(6 * second);
+  stage.expect(stage.view(3).not_ready.empty(), "R14.3", "n3 is not ready in a partition");
+}
+
 // The members to which `node` sends the clients of the key.
 std::string targets_of(Stage& stage, NodeIndex node, const std::string& key) {
   const shard::Route* const route =
@@ -203,6 +226,10 @@ constexpr std::array of_fitness = {
              disk_of_master_hangs},
     Scenario{"master_stands_still", "a paused master is replaced, and names nobody when it goes on",
              master_stands_still},
+    Scenario{"member_is_late", "late heartbeats of one member leave the others fit",
+             member_is_late},
+    Scenario{"member_hears_no_leader",
+             "a node without the leader is unfit beside one that hears it", member_hears_no_leader},
     Scenario{"redirection_waits_for_target",
              "a split sends no client to a member that lacks the plan",
              redirection_waits_for_target},
