@@ -54,7 +54,7 @@ void Voter::advance(const VersionVector& applied, std::uint64_t now_ms) {
 }
 
 bool Voter::propose(Batch batch, std::uint64_t now_ms) {
-  return (batch.base == state().last_dot(state().last_index()) || mutant("raft_any_base")) &&
+  return (batch.base >= state().last_dot(state().last_index()) || mutant("raft_any_base")) &&
          engine_.submit(std::make_shared<const Batch>(std::move(batch)), now_ms);
 }
 

@@ -90,9 +90,9 @@ def scenario_address_of_a_forgotten_member(lab):
     a, b = lab.cluster("a", "b")
     ask(a, "SET ours 1")
     b.stop()
-    a.ok("forget", "b")
+    a.ok("forget", "--force", "b")
     a.stop()
-    ask(empty_and_join(b.start()), "SET theirs 1")
+    ask(empty_and_join(b), "SET theirs 1")
     a.join = [b.doors["peer"]]
     a.start()
     eventually(lambda: "do not merge" in a.log(), "a has dialled the address")

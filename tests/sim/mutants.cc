@@ -413,7 +413,7 @@ constexpr auto all = std::to_array<Mutant>({
     Mutant{"joined_volatile", "a new node counts as joined before that is on its disk",
            "joiner_loses_power", 0},
     // the voters of strong keys
-    Mutant{"raft_any_base", "the leader appends a batch whose base does not end its log",
+    Mutant{"raft_any_base", "the leader appends a batch whose base lies within its log",
            "batch_of_old_state", 0},
     Mutant{"raft_skips_sync", "Raft's messages and commits leave before the sync",
            "followers_without_sync", 0},
@@ -485,6 +485,8 @@ constexpr auto all = std::to_array<Mutant>({
            "leader_cannot_replicate", 0},
     Mutant{"ineligible_voter_campaigns", "a voter that cannot store may be elected",
            "voter_with_nearly_full_disk", 0},
+    Mutant{"leader_awaits_lost_log", "a leader whose log lacks applied commits never proposes",
+           "leader_elected_by_old_copy", 0},
     Mutant{"rollback_of_votes_ignored", "nobody remembers the position of a voter in Raft",
            "rolled_back_voter", 0},
     Mutant{"rollback_of_writes_ignored", "nobody remembers D of a voter",

@@ -73,7 +73,8 @@ bool CatchUp::lags(std::uint64_t node) const {
   const Progress& member = known->second;
   const std::optional<std::uint64_t> reached_us =
       member.goal_us && member.goal.leq(applied_) ? member.goal_sent_us : member.reached_sent_us;
-  return !reached_us || *reached_us + 2 * second_us < member.latest_sent_us;
+  return reached_us ? *reached_us + 2 * second_us < member.latest_sent_us
+                    : member.goal_us.has_value();
 }
 
 void CatchUp::disconnected(std::uint64_t node) {

@@ -145,15 +145,11 @@ void Consensus::check_progress(bool is_stalled, Now now) {
                 [&](std::uint64_t node) { return replicator_.link_to(node) == nullptr; });
   const strong::RaftState& state = voter_->state();
   const std::uint64_t applied = group_.applied().at(instance_.origin);
-  const std::uint64_t logged = state.last_dot(state.last_index());
-  // Only the vote of a rolled-back voter elects such a leader, and it could never propose.
-  const bool lacks_commits = leadership() && logged < applied;
-  succession_.update(
-      {.is_stalled = is_stalled || lacks_commits || !voter_->committed(group_.applied()).empty(),
-       .awaited_sync = voter_->awaited_sync(),
-       .awaited_dot = applied < logged ? applied + 1 : 0,
-       .knows_leader = voter_->leader() != 0},
-      std::move(connected), voters.size(), now);
+  succession_.update({.is_stalled = is_stalled || !voter_->committed(group_.applied()).empty(),
+                      .awaited_sync = voter_->awaited_sync(),
+                      .awaited_dot = applied < state.last_dot(state.last_index()) ? applied + 1 : 0,
+                      .knows_leader = voter_->leader() != 0},
+                     std::move(connected), voters.size(), now);
   if (!succession_.is_eligible() && !succession_.successors().empty()) {
     hand_over(now);
   }
@@ -221,10 +217,20 @@ std::optional<strong::Leadership> Consensus::leadership() const {
   return strong::Leadership{instance_, voter_->state().term()};
 }
 
+// The vote of a rolled-back voter can elect a leader whose log lacks commits. If replication has
+// brought them, it goes on behind them, once it has all that the connected members have.
 bool Consensus::may_propose() const {
-  return leadership() && !voter_->is_handing_over() &&
-         group_.applied().at(instance_.origin) ==
-             voter_->state().last_dot(voter_->state().last_index());
+  if (!leadership() || voter_->is_handing_over()) {
+    return false;
+  }
+  const std::uint64_t applied = group_.applied().at(instance_.origin);
+  const std::uint64_t logged = voter_->state().last_dot(voter_->state().last_index());
+  const auto has_more = [&](const Link* link) {
+    return link->applied.at(instance_.origin) > applied;
+  };
+  return applied == logged ||
+         (applied > logged && std::ranges::none_of(replicator_.links(), has_more) &&
+          !mutant("leader_awaits_lost_log"));
 }
 
 // An abstention lasts over a restart because its corrupt record stays.
