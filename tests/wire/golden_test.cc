@@ -199,7 +199,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 24;  // lines of the next tests
+  constexpr std::size_t others = 28;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -247,6 +247,21 @@ TEST_CASE("the fields of shards keep their positions, and earlier messages have 
   check_earlier(peer_messages(), "heartbeat");
   check_earlier(client_messages(), "request");
   check_earlier(client_messages(), "response");
+}
+
+TEST_CASE("the fields of fitness keep their positions, and messages of 0.3.0 have none") {
+  Heartbeat heartbeat;
+  heartbeat.standing = {.fitness = Fitness::behind, .master = 0x61, .has_sentinel_clients = true};
+  check(std::vector<std::pair<std::string, PeerMessage>>{
+      {"heartbeat with fitness", heartbeat},
+      {"guest with fitness", Guest{"bytes", Fitness::cannot_store}}});
+  for (const std::string name : {"heartbeat", "heartbeat of a shard"}) {
+    const auto earlier =
+        decode_peer(unhex(kept_as(name + ", before fitness")).substr(frame_header_size));
+    REQUIRE(earlier);
+    CHECK_FALSE(std::get<Heartbeat>(*earlier).standing);
+    CHECK(hex(encode(*earlier)) == kept_as(name));
+  }
 }
 
 TEST_CASE("a message from before it got a field is read without it") {
