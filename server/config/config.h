@@ -20,7 +20,7 @@
 
 namespace starling {
 
-inline constexpr const char* version_text = "0.3.0";
+inline constexpr const char* version_text = "0.4.0";
 inline constexpr std::uint64_t largest_max_value_bytes = 32u << 20;  // of --max-value
 
 // With it every listener speaks TLS.
