@@ -225,6 +225,8 @@ def lose_first_shard(region, login):
     other.ok(*forget.replace("s2", "s1").split())
     lost[0].ok(*init.replace("s2", "s1").replace("RANGES", "0-4095").split(), "--wait")
     region.await_ready()
+    eventually(lambda: "strong rules differ" in other.kvctl("shard", "status", "-o", "json").stdout, "a missing rule is reported")
+    lost[0].ok("strong", "add", "--prefix", "lock:", "--voters", ",".join(pod.name for pod in lost), "--wait")
     await_layout(other, {"s1": "0-4095", "s3": "4096-8191", "s2": "8192-16383"}, "012")
     await_layout(lost[0], {"s1": "0-4095", "s3": "4096-8191", "s2": "8192-16383"}, "012")
     check_equal(redis_cli(region, [f"INCR {key_in(range(4096))}", f"INCR {key_in(range(4096, 8192))}"], *login), ["1", "3"], "writes")
