@@ -88,6 +88,12 @@ std::vector<shard::Member> members_of(const replica::View& view, Server& server)
   return std::move(route.members);
 }
 
+bool awaits_fit_member(const shard::Route& route) {
+  return std::ranges::any_of(route.members, [](const shard::Member& member) {
+    return member.fitness == Fitness::fit && !member.is_ready;
+  });
+}
+
 bool waits_for_members(const Call& call, bool has_other_reason) {
   Backend& backend = call.server.backend();
   const replica::Now now = backend.now();

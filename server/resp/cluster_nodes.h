@@ -39,6 +39,9 @@ struct ClusterShard {
 
 // This node and the other members of its shard, by name. The fittest ones are ready.
 [[nodiscard]] std::vector<shard::Member> members_of(const replica::View& view, Server& server);
+// True if a fit member is not ready, because it is about to get the plan of a split. Clients that
+// did not wait for it would get different masters.
+[[nodiscard]] bool awaits_fit_member(const shard::Route& route);
 // Blocks a command that names nodes, for two seconds at most, while this node probes the other
 // members (R14.1) or `has_other_reason`.
 [[nodiscard]] bool waits_for_members(const Call& call, bool has_other_reason);

@@ -37,14 +37,11 @@ void in_cluster(Call& call) {
   }
 }
 
-// A fit member that lacks the plan of a split is about to get it.
 template <void (*answer)(Call&)>
 void with_settled_nodes(Call& call) {
-  const auto awaits_plan = [](const shard::Route& route) {
-    return route.awaits_member(Fitness::fit);
-  };
   const shard::Routes& routes = call.server.backend().replica().shards().routes();
-  if (is_cluster(call) && !waits_for_members(call, std::ranges::any_of(routes, awaits_plan))) {
+  if (is_cluster(call) &&
+      !waits_for_members(call, std::ranges::any_of(routes, awaits_fit_member))) {
     answer(call);
   }
 }

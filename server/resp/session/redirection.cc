@@ -50,7 +50,9 @@ std::string redirection_to_owner(Session& session, shard::Slot slot) {
     return "CLUSTERDOWN Hash slot not served: this node knows no shard that owns slot " +
            std::to_string(slot) + "; see `kvctl shard status`";
   }
-  if (owner->awaits_member(Fitness::behind)) {
+  const RequestState& request = session.request();
+  const bool is_recent = request.now_us() < request.arrived_us() + 2 * replica::second_us;
+  if (owner->awaits_member(Fitness::behind) || (is_recent && awaits_fit_member(*owner))) {
     session.block(BlockReason::handover);
     return {};
   }
