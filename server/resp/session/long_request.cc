@@ -23,6 +23,12 @@ bool names_database(const CommandInfo& info) {
   return info.name == "select" || info.name == "move" || info.name == "copy";
 }
 
+// A script may write any key, so no long read may begin beside it, not even before its first turn.
+// Its lock is that of the empty key.
+bool has_script_lock(const replica::KeyLocks& locks) {
+  return locks.any() && !locks.has_flush() && !locks.allows(0, "", replica::KeyLocks::Use::write);
+}
+
 }  // namespace
 
 bool is_flush(const CommandInfo& info) { return info.name == "flushdb" || info.name == "flushall"; }
@@ -44,7 +50,7 @@ bool keys_are_unlocked(const replica::KeyLocks& locks, std::uint8_t db, const Co
 bool LongRequest::can_start(Server& server, const CommandInfo& info) {
   replica::Replica& replica = server.backend().replica();
   if (server.long_commands() >= server.options().max_long_commands || replica.wants_no_turns() ||
-      server.scripts().cooperative()) {
+      has_script_lock(replica.locks())) {
     return false;
   }
   if (needs_all_keys(info)) {

@@ -62,6 +62,22 @@ TEST_CASE("a long script does not starve behind other long commands") {
   CHECK(after.hears().starts_with("["));
 }
 
+TEST_CASE("a long read does not begin between the start of a long script and its first turn") {
+  TestServer redis({}, in_small_turns());
+  redis.ask("RPUSH list a b c d e f g h i");
+  Guest script(redis);
+  Guest reader(redis);
+  script.session().received(request({"EVAL",
+                                     "redis.call('LRANGE', 'list', 0, -1) "
+                                     "return redis.call('LSET', 'list', -1, 'new')",
+                                     "0"}));
+  REQUIRE(script.session().runs_long_command());
+  reader.says("LRANGE list 0 -1");
+  CHECK_FALSE(reader.session().runs_long_command());
+  CHECK(script.hears() == "OK");
+  CHECK(reader.hears().ends_with("'h', 'new']"));
+}
+
 TEST_CASE("a script within MULTI may take long, too") {
   TestServer redis({}, with_turns());
   redis.backend.us_per_look = 100;
