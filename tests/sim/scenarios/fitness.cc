@@ -4,6 +4,7 @@
 #include <string>
 
 #include "server/replica/shards/shards.h"
+#include "tests/sim/checkers/final_checks.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/shard_stage.h"
 
@@ -26,12 +27,16 @@ void expect_master(Stage& stage, NodeIndex master, std::initializer_list<NodeInd
   }
 }
 
-// n0 is the master.
-void sentinel_cluster(Stage& stage, std::size_t nodes = 3) {
+void start_redis_nodes(Stage& stage, std::size_t nodes) {
   while (stage.cluster().size() < nodes) {
     stage.node([](replica::Config& config) { config.resp_address = config.name + ":6379"; });
   }
   stage.run(second);
+}
+
+// n0 is the master.
+void sentinel_cluster(Stage& stage, std::size_t nodes = 3) {
+  start_redis_nodes(stage, nodes);
   stage.set(0, "k", "old");
   stage.run(second);
   expect_master(stage, 0, {0, 1});
@@ -73,6 +78,18 @@ void isolated_master_returns(Stage& stage) {
     stage.run(8 * second);
     expect_master(stage, 1, {0, 1, 2});
   }
+}
+
+// The checker of I14 compares the masters after the heal.
+void two_masters_meet(Stage& stage) {
+  start_redis_nodes(stage, 2);
+  stage.isolate(0);
+  stage.run(7 * second);
+  expect_master(stage, 0, {0});
+  expect_master(stage, 1, {1});
+  stage.heal();
+  stage.run(8 * second);
+  check_at_the_end(stage.cluster());
 }
 
 void nobody_is_fit(Stage& stage) {
@@ -218,6 +235,8 @@ constexpr std::array of_fitness = {
     Scenario{"isolated_master_returns",
              "each side of a partition has a master, and that of the majority remains",
              isolated_master_returns},
+    Scenario{"two_masters_meet", "two nodes that each named itself agree on one master",
+             two_masters_meet},
     Scenario{"nobody_is_fit", "two nodes that both lag stay ready, and keep their master",
              nobody_is_fit},
     Scenario{"disk_of_master_fills", "a master with a full disk is replaced for good",

@@ -4,6 +4,7 @@
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/strong/voter_log.h"
+#include "server/strong/codec.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/strong_stage.h"
 
@@ -167,19 +168,30 @@ void leader_cannot_replicate(Stage& stage) {
   stage.expect_redis(other_voter(leader), "INCR s:id", std::int64_t{1});
 }
 
+bool asks_for_vote(const wire::PeerMessage& sent) {
+  const auto* encoded = std::get_if<wire::Strong>(&sent);
+  const auto message = encoded ? strong::decode<strong::Message>(encoded->bytes) : std::nullopt;
+  const auto* raft = message ? std::get_if<strong::RaftMessage>(&*message) : nullptr;
+  return raft != nullptr && std::holds_alternative<strong::VoteRequest>(raft->body);
+}
+
 void voter_with_nearly_full_disk(Stage& stage) {
   const NodeIndex full = other_voter(strong_cluster(stage));
   stage.cluster().disk(full).set_low(true);
+  bool has_campaigned = false;
+  stage.cluster().network.drop([&](std::size_t from, std::size_t, const wire::PeerMessage& one) {
+    has_campaigned = has_campaigned || (from == full && asks_for_vote(one));
+    return false;
+  });
   for (int failover = 0; failover < 8 && !stage.cluster().failed(); ++failover) {
     stage.run(3 * second);
     const NodeIndex leader = leader_of(stage);
     stage.kill(leader);
-    for (int step = 0; step < 25; ++step) {
-      stage.run(100 * ms);
-      stage.expect(!stage.view(full).strong->leads, "R10.7", "a voter without room is elected");
-    }
+    stage.run(2500 * ms);
+    stage.expect(!has_campaigned, "R10.7", "a voter without room asks for votes");
     stage.start(leader);
   }
+  drop_nothing(stage);
 }
 
 void all_disks_nearly_full(Stage& stage) {
@@ -334,7 +346,7 @@ constexpr std::array of_strong_members{
              leader_with_hung_disk},
     Scenario{"leader_cannot_replicate", "a leader that cannot hand over stops its heartbeats",
              leader_cannot_replicate},
-    Scenario{"voter_with_nearly_full_disk", "a voter that cannot store is not elected",
+    Scenario{"voter_with_nearly_full_disk", "a voter that cannot store does not campaign",
              voter_with_nearly_full_disk},
     Scenario{"all_disks_nearly_full", "if no voter is eligible, one still leads and serves deletes",
              all_disks_nearly_full},
