@@ -19,6 +19,10 @@
 #include "server/resp/call.h"
 #include "wire/shard/routes.h"
 
+namespace starling::replica {
+struct View;
+}
+
 namespace starling::resp {
 
 class Server;
