@@ -228,6 +228,9 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
       .sample(view.commands);
   text.counter("starling_entries_applied_total", "Entries of other members applied here.")
       .sample(view.entries_applied);
+  text.counter("starling_cells_visited_total",
+               "Cells that commands and entries of other members have read or skipped in memory.")
+      .sample(view.cells_visited);
   text.counter("starling_write_stalls_total",
                "Times that writes had to wait until a checkpoint made room in memory.")
       .sample(view.write_stalls);

@@ -72,6 +72,7 @@ struct View {
   bool is_checkpointing = false;  // a checkpoint runs, or is about to begin
   bool last_checkpoint_failed = false;
   std::uint64_t commands = 0;
+  std::uint64_t cells_visited = 0;
   std::uint64_t entries_applied = 0;  // from peers
   std::uint64_t write_stalls = 0;     // times that writes had to wait for a checkpoint (R5.2)
   std::uint64_t write_stall_us = 0;

@@ -311,6 +311,7 @@ View Replica::Impl::figures(Now now) const {
   view.is_checkpointing =
       group_->checkpointing() || (checkpoints_.is_requested() && !view.last_checkpoint_failed);
   view.commands = commands_;
+  view.cells_visited = group_->memtable().cells_visited();
   view.entries_applied = group_->entries_from_peers();
   view.write_stalls = runner_.stalls();
   view.write_stall_us = runner_.stall_us(now);

@@ -76,6 +76,7 @@ CellWalk::Stop CellWalk::run_in_memory(const WalkVisitor& visit, std::int64_t& c
 WalkOn CellWalk::visit_cell(ObjectEntry& entry, Cells::Position at, const WalkVisitor& visit) {
   const CellView cell = entry.cells.cell(at);
   entry.cells.note_use(at);
+  table_.count_visits();
   // A move would wait for the bytes that were just copied (store forwarding).
   std::destroy_at(&name_);
   std::construct_at(&name_, cell.kind(), cell.place(), cell.subkey);
@@ -126,6 +127,7 @@ LastNames last_in_memory(MemTable& table, const Cells& cells, const CellName& be
       break;
     }
     at = cells.previous(at);
+    table.count_visits();
     const CellView cell = cells.cell(at);
     if (!cell.is_empty()) {
       names.subkeys.emplace_back(cell.subkey);

@@ -63,6 +63,7 @@ void kill_each(MemTable& table, const ObjectKey& object, const Cells& cells,
   SmallVector<CellName, 8> names;
   for (auto at = next_register(cells, {}); !cells.is_end(at);
        at = next_register(cells, cells.next(at))) {
+    table.count_visits();
     if (const CellView cell = cells.cell(at);
         !cell.is_empty() && (context.saw_all || cell.state.is_partial ||
                              has_sibling(table, cell, context.seen, true))) {
@@ -84,6 +85,7 @@ void keep_only(MemTable& table, ObjectEntry& entry, Cells kept, const Next& next
     editor.directory();
   }
   for (auto at = next(cells, {}); !cells.is_end(at); at = next(cells, cells.next(at))) {
+    table.count_visits();
     const CellView cell = cells.cell(at);
     editor.insert(kept.end(), {cell.name(), cell.state, cell.bytes});
   }

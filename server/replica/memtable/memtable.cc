@@ -98,6 +98,7 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
 // ---------------------------------------------------------------- cells
 
 StoreResult<CellView> MemTable::cell(ObjectEntry& entry, const CellName& name) {
+  count_visits();
   const CellView found = entry.cells.find(name);
   return found.state.is_partial ? loader_.look_up(entry, name) : found;
 }

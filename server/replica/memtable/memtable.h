@@ -108,6 +108,11 @@ class MemTable {
   [[nodiscard]] StoreResult<bool> for_next(BackfillStep& step, std::optional<CellCursor>& cursor,
                                            const VisitCell& visit);
 
+  // The cells that walks, single reads and deletes have passed, including removed ones. This
+  // measures work independently of the machine.
+  [[nodiscard]] std::uint64_t cells_visited() const { return cells_visited_; }
+  void count_visits(std::uint64_t cells = 1) { cells_visited_ += cells; }
+
   // -- prefetches --
   // Prefetches the objects and elements that the next commands will read. Their cache misses then
   // overlap (group prefetching; Chen, Ailamaki, Gibbons, Mowry 2004).
@@ -221,6 +226,7 @@ class MemTable {
   Checkpoints checkpoints_{*this};
   Eviction eviction_{*this, limits_.memory_bytes};
   CellValue decoded_;  // the result of `read`
+  std::uint64_t cells_visited_ = 0;
 };
 
 }  // namespace starling::replica

@@ -117,10 +117,12 @@ StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
 StoreResult<void> Group::reload(std::uint64_t unix_ms) {
   const Origin self = std::exchange(self_, {});
   const std::uint64_t from_peers = entries_from_peers_;
+  const std::uint64_t cells_visited = memtable_.cells_visited();
   feed_waits_.wrote_everything(applied_);
   std::destroy_at(&memtable_);
   origins_ = {};
   std::construct_at(&memtable_, store_, origins_, limits_.memtable, &deadline_clocks_);
+  memtable_.count_visits(cells_visited);
   streams_.clear();
   applied_.clear();
   conflicts_ = ConflictJournal(limits_.conflicts);
