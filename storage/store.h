@@ -24,6 +24,7 @@ struct StoreError {
     stopped,      // the caller has cancelled the request
     would_block,  // the row is not in the cache; `message` is its key
     too_large,    // the writes do not fit into one entry
+    busy,         // the key is still being deleted; the same request succeeds later
   };
   Code code = Code::io;
   std::string message;  // problem, place, likely cause and remedy

@@ -198,6 +198,7 @@ struct ErrorReason {
   const foreignToken :UInt16 = 16;        # the session token is that of another shard
   const splitting :UInt16 = 17;           # the request has to wait for the end of a split
   const sessionEnded :UInt16 = 18;        # the node has ended the Redis session of `pipeline`
+  const deleting :UInt16 = 19;            # the large old value of a strong key is still being deleted
 }
 
 struct ErrorCode {

@@ -48,6 +48,7 @@ STARLING_REASON(no_slots, NO_SLOTS);
 STARLING_REASON(foreign_token, FOREIGN_TOKEN);
 STARLING_REASON(splitting, SPLITTING);
 STARLING_REASON(session_ended, SESSION_ENDED);
+STARLING_REASON(deleting, DELETING);
 #undef STARLING_REASON
 
 // ---------------------------------------------------------------- writing

@@ -527,6 +527,7 @@ enum class ErrorReason : std::uint16_t {
   foreign_token = 16,         // the session token is that of another shard
   splitting = 17,             // the request has to wait for the end of a split
   session_ended = 18,         // the node has ended the Redis session of `pipeline`
+  deleting = 19,              // the large old value of a strong key is still being deleted
 };
 
 struct Error {

@@ -95,6 +95,7 @@ SAME(no_slots);
 SAME(foreign_token);
 SAME(splitting);
 SAME(session_ended);
+SAME(deleting);
 #undef SAME
 
 struct ToValue {

@@ -80,6 +80,26 @@ def scenario_renewed_fields_beyond_a_cut(lab):
         check_equal(here.ok(f"HGET {key} session"), b"me" if text in spare else None, f"the field {more} after {text}")
 
 
+def scenario_kept_ttls_are_not_written_again(lab):
+    """HSETEX KEEPTTL, PFADD on a string, and a new value over a large one leave a concurrent shorter TTL"""
+    a, b = lab.cluster("a", "b")
+    here, there = Door(a.doors["resp"]), Door(b.doors["resp"])
+    await_field_deadlines(here)
+    here.ok(f"HSETEX fields PXAT {FAR_MS} FIELDS 1 f old", "PFADD counted x")
+    here.ok(["SET", "text", here.ok("GET counted")], ["SADD", "set", *range(20_000)], ["JSON.SET", "doc", "$", str(list(range(20_000)))])
+    keys = "text", "set", "doc"
+    here.ok(*(f"PEXPIREAT {key} {FAR_MS}" for key in keys))
+    a.wait_converged()
+    with cut_off(b):
+        here.ok(f"HPEXPIREAT fields {FAR_MS - 1} FIELDS 1 f", *(f"PEXPIREAT {key} {FAR_MS - 1}" for key in keys))
+        there.ok("HSETEX fields KEEPTTL FIELDS 1 f new", "PFADD text y", "SET set new KEEPTTL", "JSON.SET doc $ [1]")
+    a.wait_converged()
+    for door in here, there:
+        check_equal(door.run("HGET fields f", "PFCOUNT text", "GET set", "JSON.GET doc"), [b"new", 2, b"new", b"[1]"], "the values")
+        check_equal(door.ok("HPEXPIRETIME fields FIELDS 1 f"), [FAR_MS - 1], "the TTL of the field")
+        check_equal(door.run(*(f"PEXPIRETIME {key}" for key in keys)), [FAR_MS - 1] * 3, "the TTLs of the keys")
+
+
 def scenario_concurrent_writes_to_many_deadlines(lab):
     """a write that meets a concurrent one does not pass over the deadlines of all fields"""
     a, b = lab.cluster("a", "b")

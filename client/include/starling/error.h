@@ -52,6 +52,7 @@ enum class ErrorReason : std::uint16_t {
   foreign_token = 16,         // the session token is that of another shard
   splitting = 17,             // the request has to wait for the end of a split
   session_ended = 18,         // the node has ended a watch or subscription, as by CLIENT KILL
+  deleting = 19,              // the large old value of a strong key is still being deleted
   // From this library.
   tls_unsupported = 100,    // a TLS connection to a plaintext port
   tls_failed = 101,         // a certificate is unreadable or was rejected, or the handshake failed

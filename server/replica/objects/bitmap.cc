@@ -31,7 +31,7 @@ BitmapChunk chunk_with_bit(const Object& object, const BitmapRoot& root, std::ui
 // writes the root.
 BitmapRoot convert_to_bitmap(Object& object) {
   const std::string text = CountedRegister::string(object).text().value_or("");
-  object.clear_for(ObjectType::bitmap, /*keep_deadline=*/true);
+  object.clear_for(ObjectType::bitmap, Object::Ttl::keep);
   for (std::size_t at = 0; at < text.size(); at += BitmapChunk::byte_count) {
     const std::string payload = BitmapChunk(std::string_view(text).substr(at)).encode(true);
     if (!payload.empty()) {

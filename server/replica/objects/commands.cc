@@ -545,6 +545,8 @@ Error client_error(const StoreError& error) {
       return {ErrorCode::refused, error.message};
     case StoreError::Code::too_large:
       return {ErrorCode::too_large, error.message};
+    case StoreError::Code::busy:
+      return {ErrorCode::busy, error.message, wire::ErrorReason::deleting};
     default:
       return {ErrorCode::storage, error.message};
   }

@@ -39,9 +39,21 @@ CountedRegister CountedRegister::of_bitmap(const Object& object) {
 }
 
 void CountedRegister::assign(Payload bytes) {
-  Transaction& tx = object_.transaction();
   if (name_.kind() == CellKind::hash_field) {
     object_.clear_field_deadline(name_.subkey());
+  }
+  assign_keeping_ttl(std::move(bytes));
+}
+
+void CountedRegister::assign_keeping_ttl(Payload bytes) {
+  Transaction& tx = object_.transaction();
+  if (name_.kind() == CellKind::hash_field && object_.has_field_deadlines()) {
+    const auto at =
+        deadline_of(tx.dotted(object_.key(), {CellKind::field_deadline, name_.subkey()}),
+                    tx.memtable().offsets());
+    if (at && *at <= tx.now_ms()) {  // the old value has outlived it (R4.4)
+      object_.clear_field_deadline(name_.subkey());
+    }
   }
   if (increments_.exists()) {
     tx.reset(increments_key());

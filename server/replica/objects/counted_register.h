@@ -53,6 +53,7 @@ class CountedRegister {
 
   // Replaces the register and resets the visible increments.
   void assign(Payload bytes);
+  void assign_keeping_ttl(Payload bytes);  // of a field
   // The same for a string, without a read of its register. Not allowed after an `add` in the same
   // command, because the Object does not know these increments.
   static void assign_string(const Object& object, Payload bytes);

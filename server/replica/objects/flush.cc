@@ -183,10 +183,16 @@ std::optional<CellName> delete_part(Transaction& transaction, const ObjectKey& k
   for (const CellName& name : counters) {
     transaction.reset({key, name});
   }
-  if (!next) {
-    transaction.kill(key, expired, CellName::first_at(CellKind{0xFF}));
+  if (next) {
+    return next;
   }
-  return next;
+  // Increments may have arrived meanwhile, and an earlier part in a batch may have been lost.
+  if (const Counts left = transaction.counts(key);
+      from && left.field_totals + left.member_totals > 0) {
+    return CellName::first_at(CellKind{0});
+  }
+  transaction.kill(key, expired, CellName::first_at(CellKind{0xFF}));
+  return std::nullopt;
 }
 
 }  // namespace starling::replica

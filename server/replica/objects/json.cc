@@ -44,15 +44,20 @@ std::expected<void, json::EditError> set_document(Object& object, const json::Va
                                                   JsonWrite write) {
   JsonCells cells(object);
   json::Reader reader(cells);
-  json::Editor editor = cells.editor(reader);
+  json::Editor editor(reader, object.transaction().upcoming(), object.transaction().hlc());
   editor.create(
       value, write == JsonWrite::set ? json::max_size : std::numeric_limits<std::int64_t>::max());
   const auto changes = editor.finish();
   if (!changes) {
     return std::unexpected(changes.error());
   }
-  object.clear_for(ObjectType::json, /*keep_deadline=*/write == JsonWrite::set);
-  cells.write(*changes);
+  if (write == JsonWrite::set) {
+    object.replace_keeping_ttl(ObjectType::json, [&] { cells.write(*changes); });
+  } else {
+    object.transaction().keep_in_one_entry();
+    object.clear_for(ObjectType::json);
+    cells.write(*changes);
+  }
   return {};
 }
 

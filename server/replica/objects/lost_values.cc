@@ -240,12 +240,7 @@ void promote(Object& object, const LostValue& lost) {
     List(object).set(std::string(lost.cell.subkey()), payload);
     return;
   }
-  const auto deadline =
-      lost.type == ObjectType::hash ? object.field_deadline(lost.name) : std::nullopt;
-  register_at(object, lost.cell).assign(payload);
-  if (deadline) {
-    object.expire_field_at(lost.name, *deadline);
-  }
+  register_at(object, lost.cell).assign_keeping_ttl(payload);
 }
 
 }  // namespace starling::replica

@@ -138,11 +138,7 @@ bool Object::has_lone_deadline() const { return types_ == 0 && has_deadline_cell
 
 void Object::kill_expired() {
   if (expired_ && !mutant("expired_mixes")) {
-    tx_.kill(key_, true);
-    first_field_ends_.reset();
-    expired_ = false;
-    has_deadline_cell_ = false;
-    deadline_.reset();
+    kill();
   } else if (has_lone_deadline() || (outlived_ && has_deadline_cell_)) {
     tx_.remove(cell(CellKind::deadline));
     has_deadline_cell_ = false;
@@ -152,7 +148,7 @@ void Object::kill_expired() {
 
 void Object::create(ObjectType type) {
   if (type == ObjectType::string && is_bitmap()) {
-    clear_for(type, /*keep_deadline=*/true);
+    clear_for(type, Ttl::keep);
     return;
   }
   if (type != ObjectType::hash && !exists() && tx_.has_hidden(key_)) {
@@ -192,37 +188,175 @@ void Object::settle_list(std::size_t removed) {
 }
 
 void Object::erase() {
-  if ((holds_only(ObjectType::rw_set) || holds_only(ObjectType::dw_flag)) &&
-      !mutant("delete_forgets_removes")) {
-    RemoveWins(*this, visible_).remove_all();
-  } else if (exists() || expired_ || tx_.has_hidden(key_)) {
-    tx_.kill(key_, expired_);
-    first_field_ends_.reset();
-    hides_by_name_ = false;
+  if (tx_.is_batch() && has_many_counters()) {
+    if (!std::exchange(expired_, true)) {
+      tx_.expire_now(key_);
+    }
     types_ = 0;
     visible_ = ObjectType::none;
-    expired_ = false;
-    has_deadline_cell_ = false;
-    deadline_.reset();
+    has_deadline_cell_ = true;
+  } else {
+    erase_at_once();
   }
 }
 
-void Object::clear_for(ObjectType type, bool keep_deadline) {
+// Strong keys have no concurrent adds, so they need no tombstones.
+void Object::erase_at_once() {
+  if ((holds_only(ObjectType::rw_set) || holds_only(ObjectType::dw_flag)) && !tx_.is_batch() &&
+      !mutant("delete_forgets_removes")) {
+    RemoveWins(*this, visible_).remove_all();
+  } else if (exists() || expired_ || tx_.has_hidden(key_)) {
+    kill();
+  }
+}
+
+void Object::kill() {
+  constexpr std::size_t copies_of_op = 3;
+  if (tx_.is_batch() &&
+      counters_exceed(std::min(max_entry_payload / 8 * 7,
+                               tx_.memtable().limits().command_bytes / copies_of_op))) {
+    tx_.fail(expired_ && !tx_.has_changed(key_)
+                 ? StoreError{StoreError::Code::busy,
+                              "the large old value of this strong key is still being deleted"}
+                 : StoreError{StoreError::Code::too_large,
+                              "this strong key has too many counters to replace it in one request; "
+                              "delete it first, in a request of its own"});
+  }
+  tx_.kill(key_, expired_);
+  first_field_ends_.reset();
+  hides_by_name_ = false;
+  types_ = 0;
+  visible_ = ObjectType::none;
+  expired_ = false;
+  has_deadline_cell_ = false;
+  deadline_.reset();
+}
+
+bool Object::has_many_counters() const { return counters_exceed(512U << 10U); }
+
+// The number of counters often tells enough, and then none is read.
+bool Object::counters_exceed(std::size_t max_bytes) const {
+  if (!expired_ && !holds(ObjectType::hash) && !holds(ObjectType::sorted_set)) {
+    return false;
+  }
+  constexpr std::size_t bytes_per_reset = 120;  // without the names of the key and of the counter
+  const Counts counts = tx_.counts(key_);
+  const auto counters = static_cast<std::size_t>(counts.field_totals + counts.member_totals);
+  std::size_t bytes = counters * (bytes_per_reset + key_.key.size());
+  if (counters > 0 && bytes <= max_bytes) {
+    tx_.for_each(key_, [&](const CellName& name, const CellValue& value) {
+      if (!is_totals(name.kind())) {
+        return MemTable::Walk::next_kind;
+      }
+      bytes += is_present(value) ? name.subkey().size() : 0;
+      return bytes > max_bytes ? MemTable::Walk::stop : MemTable::Walk::on;
+    });
+  }
+  return bytes > max_bytes;
+}
+
+bool Object::has_many_cells() const {
+  int cells_left = 1000;
+  tx_.for_each(key_, [&](const CellName&, const CellValue&) {
+    return --cells_left > 0 ? MemTable::Walk::on : MemTable::Walk::stop;
+  });
+  return cells_left == 0;
+}
+
+// ---------------------------------------------------------------- a new value
+
+bool Object::is_in_the_way_of(ObjectType type) const {
+  return exists() && (!holds_only(type) || is_collection(type));
+}
+
+void Object::clear_for(ObjectType type, Ttl ttl) {
   kill_expired();
-  const auto kept = deadline_;
-  const bool only_this = !exists() || holds_only(type);
-  if (!only_this || (is_collection(type) && exists())) {
-    erase();
-    create(type);  // first the value: a deadline without a value is no key
-    if (keep_deadline && kept) {
-      expire_at(*kept);
-    }
-  } else if (!keep_deadline && has_deadline_cell_) {
+  const bool is_replaced = is_in_the_way_of(type);
+  if (is_replaced && ttl == Ttl::keep) {
+    tx_.together([&] { replace_keeping_ttl(type, [] {}); });
+    return;
+  }
+  // Only a PERSIST wins over the deadline of a concurrent eviction (R12.2).
+  const bool persists = ttl == Ttl::clear && has_deadline_cell_ && exists() &&
+                        tx_.may_race_volatile_eviction() && !mutant("set_loses_to_eviction");
+  if (is_replaced) {
+    erase_at_once();
+  } else if (ttl == Ttl::clear && has_deadline_cell_ && !persists) {
     tx_.remove(cell(CellKind::deadline));
     has_deadline_cell_ = false;
     deadline_.reset();
   }
   create(type);
+  if (persists && (is_replaced || deadline_)) {
+    expire_at(never_expires);
+  }
+}
+
+// A kill would take the deadline, too, and writing it again would undo a concurrent PERSIST or
+// EXPIRE. So the old cells are removed by name, unless nothing can be concurrent.
+void Object::replace_keeping_ttl(ObjectType type, const std::function<void()>& write) {
+  kill_expired();
+  const bool is_replaced = is_in_the_way_of(type);
+  const std::optional<std::int64_t> deadline = deadline_;
+  const bool removes_by_name = is_replaced && has_deadline_cell_ && !tx_.is_batch() &&
+                               !(tx_.alone() && has_many_cells()) && !mutant("ttl_written_again");
+  if (!removes_by_name) {
+    if (is_replaced) {
+      erase_at_once();
+    }
+    tx_.keep_in_one_entry([&] {
+      create(type);  // first the value: a deadline without a value is no key
+      if (is_replaced && deadline) {
+        expire_at(*deadline);
+      }
+      write();
+    });
+    return;
+  }
+  const VersionVector seen = tx_.context();
+  tx_.keep_in_one_entry([&] {
+    types_ = 0;
+    show(type);
+    if (needs_level_6(type)) {
+      tx_.may_write_level_6();
+    }
+    if (type != ObjectType::string) {
+      tx_.assign(header(type), {});
+    }
+    write();
+    remove_cells(CellKind::header, CellKind::header, seen);
+  });
+  remove_cells(CellKind::field_deadline, CellKind::field_deadline, seen);
+  remove_cells(CellKind::string_register, CellKind{0xFF}, seen);
+  first_field_ends_.reset();
+  hides_by_name_ = has_increments_ = false;
+}
+
+// Removes the cells of these kinds that have a value within `seen`, and resets all their counters.
+void Object::remove_cells(CellKind first, CellKind last, const VersionVector& seen) {
+  constexpr std::size_t batch_bytes = 64U << 10U;
+  const auto is_seen = [&](const Sibling& one) { return seen.covers(one.dot); };
+  for (std::optional<CellName> next = CellName::first_at(first); next && !tx_.error();) {
+    std::vector<CellName> names;
+    std::size_t bytes = 0;
+    tx_.for_each(
+        key_, *std::exchange(next, std::nullopt), last,
+        [&](const CellName& name, const CellValue& value) {
+          if ((bytes += sizeof name + name.subkey().size()) > batch_bytes && !names.empty()) {
+            next = name;
+            return MemTable::Walk::stop;
+          }
+          const auto* const dotted = std::get_if<DottedCell>(&value);
+          if (dotted == nullptr || std::ranges::any_of(dotted->siblings(), is_seen)) {
+            names.push_back(name);
+          }
+          return MemTable::Walk::on;
+        });
+    for (CellName& name : names) {
+      is_totals(name.kind()) ? tx_.reset({key_, std::move(name)})
+                             : tx_.remove({key_, std::move(name)});
+    }
+  }
 }
 
 void Object::expire_at(std::int64_t unix_ms) {

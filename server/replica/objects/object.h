@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -79,10 +80,21 @@ class Object {
   void settle_list(std::size_t removed);
   // DEL: removes every object under the key, and its deadline. It does so even if they are hidden,
   // because another node may have renewed them. A remove-wins set loses its elements one by one.
+  // A strong key with many counters is only hidden, and expiry deletes it in parts.
   void erase();
+  // True if the resets of the key's counters would make an entry slow to apply.
+  [[nodiscard]] bool has_many_counters() const;
+  enum class Ttl : std::uint8_t {
+    clear,
+    keep,
+    replace,  // the caller sets another one next
+  };
   // Removes the old objects under the key before a write that replaces the whole value (SET,
-  // …STORE). The deadline is removed, too, unless `keep_deadline`.
-  void clear_for(ObjectType type, bool keep_deadline = false);
+  // …STORE), and calls `create`.
+  void clear_for(ObjectType type, Ttl ttl = Ttl::clear);
+  // Like `clear_for` with `Ttl::keep`, and then `write` in the same entry. A long command removes a
+  // large old value afterwards, in parts.
+  void replace_keeping_ttl(ObjectType type, const std::function<void()>& write);
 
   void expire_at(std::int64_t unix_ms);  // never_expires: PERSIST
 
@@ -121,6 +133,13 @@ class Object {
   [[nodiscard]] CellKey header(ObjectType type) const;
   [[nodiscard]] bool has_lone_deadline() const;
   void kill_expired();
+  void erase_at_once();
+  void kill();
+  [[nodiscard]] bool counters_exceed(std::size_t max_bytes) const;
+  [[nodiscard]] bool has_many_cells() const;
+  // True if a new value of this type does not replace all old cells by itself.
+  [[nodiscard]] bool is_in_the_way_of(ObjectType type) const;
+  void remove_cells(CellKind first, CellKind last, const VersionVector& seen);
   [[nodiscard]] bool may_hide_by_name(Fields fields) const;
   [[nodiscard]] bool surely_has_live_field() const;
   void hide_ended_fields();

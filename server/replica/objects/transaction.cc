@@ -262,6 +262,15 @@ void Transaction::together(const std::function<void()>& write) {
   --walks_;
 }
 
+void Transaction::keep_in_one_entry(const std::function<void()>& write) {
+  const bool had_parts = std::exchange(has_parts_, false);
+  write();
+  if (!fits_entry()) {
+    stop_too_large();
+  }
+  has_parts_ = had_parts;
+}
+
 void Transaction::part() {
   constexpr std::size_t most_bytes = 256u << 10;
   if (spend(1) && writes_parts() && walks_ == 0 &&
@@ -541,6 +550,12 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   --walks_;
   settle(object);
   overlay_[object].change = {};  // the object has no items any more
+}
+
+// The deadline has also passed on the clocks that count as equal to this one.
+void Transaction::expire_now(const ObjectKey& object) {
+  assign({object, {CellKind::deadline, {}}},
+         encode_deadline(stored_deadline(now_ms_ - DeadlineClocks::agree_ms)));
 }
 
 void Transaction::kill_all(ScopeLevel level, std::uint8_t db) {

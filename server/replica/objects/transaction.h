@@ -15,6 +15,7 @@
 #include "crdt/stream.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/memtable.h"
+#include "server/replica/objects/eviction_marks.h"
 #include "server/replica/objects/group_starts.h"
 #include "server/replica/objects/key_guard.h"
 #include "server/replica/objects/key_uses.h"
@@ -106,6 +107,8 @@ class Transaction {
   bool end_part();
   // For a command that may still be refused after its first write: even a long one has no parts.
   void keep_in_one_entry() { has_parts_ = false; }
+  // The same for the ops so far and those of `write`. Later ops may go into further parts.
+  void keep_in_one_entry(const std::function<void()>& write);
   // Begins a new entry after a pause, because other commands may have written meanwhile. Requires
   // that no ops are left to write.
   void start_anew(std::uint64_t first, Hlc hlc, std::int64_t now_ms);
@@ -163,7 +166,19 @@ class Transaction {
       uses_->note_use(hash_key(key));
     }
   }
-  // The kills of the entry are evictions, and one more has this size.
+  // `marks` must outlive the transaction. `is_volatile`: the policy evicts only keys with a TTL.
+  void follow_eviction(const EvictionMarks& marks, bool is_volatile) {
+    eviction_marks_ = &marks;
+    is_policy_volatile_ = is_volatile;
+  }
+  // True if an eviction has hidden the key, and expiry has not deleted it yet.
+  [[nodiscard]] bool is_evicted(const ObjectKey& key) {
+    return eviction_marks_ != nullptr && !eviction_marks_->empty() &&
+           eviction_marks_->cover(dotted(key, {CellKind::deadline, {}}));
+  }
+  // True if another member may be evicting a key only because it has a TTL.
+  [[nodiscard]] bool may_race_volatile_eviction() const { return is_policy_volatile_ && !alone(); }
+  // The kills and deadlines of the entry are evictions, and one more has this size.
   void count_evicted(std::uint64_t bytes) { evicted_bytes_ += bytes; }
   [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
 
@@ -260,6 +275,8 @@ class Transaction {
   // key had expired.
   void kill(const ObjectKey& object, bool expired = false,
             const CellName& from = CellName::first_at(CellKind{0}));
+  // Hides an object at once by a deadline that has passed, and leaves the delete to expiry.
+  void expire_now(const ObjectKey& object);
   // Kills every dotted cell of a database, or of the group (then `db` is ignored). The caller must
   // have reset the counters in this scope; `kill_database` (keyspace.h) does both.
   void kill_all(ScopeLevel level, std::uint8_t db);
@@ -436,6 +453,8 @@ class Transaction {
   GroupStarts* group_starts_ = nullptr;
   KeyGuard* guard_ = nullptr;
   KeyUses* uses_ = nullptr;
+  const EvictionMarks* eviction_marks_ = nullptr;
+  bool is_policy_volatile_ = false;
   std::uint64_t evicted_bytes_ = 0;
   std::size_t kept_ops_ = 0;  // of earlier requests in a batch
   std::size_t kept_bytes_ = 0;

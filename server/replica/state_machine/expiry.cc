@@ -20,6 +20,7 @@ constexpr std::uint64_t rank_us = 300'000;
 constexpr std::uint64_t step_us = 2'000;
 constexpr std::uint64_t backfill_us = 10'000;
 constexpr std::uint64_t idle_us = 1'000'000;
+constexpr std::int64_t report_wait_ms = 500;
 constexpr std::int64_t shared_cursor_ms = 2000;  // clocks that differ by less may share a cursor
 
 }  // namespace
@@ -41,7 +42,7 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time)
   }
   due_us_ = time.now.monotonic_us + step_us;
   StoreResult<void> done = expire_due(group, rank, time);
-  if (done && large_) {
+  if (done && !large_.empty()) {
     done = expire_part(group, time);
   }
   schedule(group.memtable(), time);
@@ -56,7 +57,7 @@ void Expiry::retry_locked() {
 }
 
 bool Expiry::is_blocked() const {
-  return !locked_.empty() || turns_.contains(0) || (large_ && large_->is_locked);
+  return !locked_.empty() || turns_.contains(0) || (!large_.empty() && large_.front().is_locked);
 }
 
 // Does the work of one step, and of those that expiry is behind.
@@ -81,7 +82,7 @@ StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time&
 }
 
 StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& time) {
-  if (turns_.size() + locked_.size() >= max_turns) {
+  if (turns_.size() + locked_.size() + large_.size() >= max_turns) {
     return {};
   }
   auto due = group.memtable().expiry_queue().take_due(time.due_ms, keys_per_step);
@@ -123,7 +124,7 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, const Time& time) {
 
 // The keys of one step, by what was found under them.
 struct Expiry::Findings {
-  std::vector<ObjectKey> gone;
+  std::vector<ObjectKey> gone;                            // without evicted keys
   std::vector<ObjectKey> changed;                         // hashes of which fields have ended
   std::vector<ObjectKey> hashes;                          // with fields that may end later
   std::vector<std::pair<ObjectKey, std::int64_t>> later;  // with their deadlines
@@ -133,6 +134,7 @@ struct Expiry::Findings {
   // Each clock has a cursor over these rows. Normally the cursor of the clock that wrote the
   // deadline names the key again at the right time. It does not if the two clocks share a cursor,
   // or if the key has several concurrent deadlines, because only one of them has a row.
+  // Evicted keys wait here for the members, too.
   std::vector<std::pair<Turn, std::int64_t>> waiting;
 };
 
@@ -154,7 +156,11 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
         for (std::size_t i = 0; i < mine.size(); ++i) {
           group.memtable().prefetch_at(i, std::span<const Turn>(mine),
                                        [](const Turn& turn) { return hash_key(turn.key); });
-          expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);
+          if (awaits_members(transaction, mine[i].key, time)) {
+            findings.waiting.emplace_back(mine[i], report_wait_ms);
+          } else {
+            expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);
+          }
         }
         group.memtable().backfills().defer_for(nullptr);
         too_long = transaction.too_long();
@@ -171,22 +177,30 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
     }
     return {};
   }
-  if (mine.size() == 1 && too_long && !large_) {
-    large_ =
-        Large{std::move(mine.front().key), mine.front().row_ms, CellName::first_at(CellKind{0})};
+  if (mine.size() == 1 && too_long) {
+    large_.push_back({std::move(mine.front().key), mine.front().row_ms});
     return {};
   }
   // Nothing was written. Try the same keys again.
   const std::uint64_t again_us = time.now.monotonic_us + (mine.size() == 1 ? idle_us : 0);
   one_by_one_ = mine.size() == 1 ? one_by_one_ : mine.size();
-  const bool failed = mine.size() == 1 && !too_long;  // otherwise the key waits for `large_`
   for (Turn& turn : mine) {
     turns_.emplace(again_us, std::move(turn));
   }
-  if (failed) {
+  if (mine.size() == 1) {
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   return {};
+}
+
+// A member that has not heard of an eviction still writes to the key, and these writes would
+// survive the delete.
+bool Expiry::awaits_members(Transaction& transaction, const ObjectKey& key, const Time& time) {
+  if (!time.members_have || !transaction.is_evicted(key) || mutant("eviction_awaits_nobody")) {
+    return false;
+  }
+  return std::ranges::none_of(transaction.dotted(key, {CellKind::deadline, {}}).siblings(),
+                              [&](const Sibling& one) { return time.members_have(one.dot); });
 }
 
 void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
@@ -204,8 +218,10 @@ void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, cons
   const bool has_several = cell.siblings().size() > 1;
   const auto at = deadline_of(cell, memtable.offsets());
   if ((object.expired() && at <= due_ms) || (mutant("hint_believed") && object.exists())) {
+    if (!transaction.is_evicted(key)) {
+      findings.gone.push_back(key);
+    }
     object.erase();
-    findings.gone.push_back(key);
     return;
   }
   if (!at) {
@@ -226,6 +242,13 @@ void Expiry::expire_key(Transaction& transaction, const MemTable& memtable, cons
 
 // Tries the delete, and discards it.
 void Expiry::check_strong(Group& group, Turn turn, const Time& time) {
+  if (!time.leads) {
+    strong_parts_.erase(turn.key);
+  } else if (strong_parts_.contains(turn.key)) {
+    strong_due_.insert(turn.key);
+    turns_.emplace(time.now.monotonic_us + step_us, std::move(turn));
+    return;
+  }
   Findings findings;
   const auto ran = group.run(
       [&](Transaction& transaction) {
@@ -251,9 +274,19 @@ void Expiry::check_strong(Group& group, Turn turn, const Time& time) {
 void Expiry::expire_strong(Transaction& batch) {
   const Turn turn{std::move(strong_due_.extract(strong_due_.begin()).value())};
   Findings findings;
-  batch.expire_through(batch.now_ms());
-  expire_key(batch, batch.memtable(), turn, batch.now_ms(), findings);
-  expired_ += findings.gone.size();
+  const auto begun = strong_parts_.extract(turn.key);
+  if (const Object object(batch, turn.key, Object::Fields::named_reads);
+      !object.expired() || (!begun && !object.has_many_counters())) {
+    batch.expire_through(batch.now_ms());
+    expire_key(batch, batch.memtable(), turn, batch.now_ms(), findings);
+  } else if (auto next =
+                 delete_part(batch, turn.key, begun ? std::optional(begun.mapped()) : std::nullopt,
+                             /*expired=*/true)) {
+    strong_parts_.emplace(turn.key, std::move(*next));
+  } else {
+    findings.gone.push_back(turn.key);
+  }
+  expired_ += batch.error() ? 0 : findings.gone.size();
 }
 
 // Reports the deletes of a step, and arranges the next look at the keys that are left.
@@ -293,11 +326,11 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
 // Clients never see a part of a large collection: the key stays expired until the last entry, which
 // also deletes the deadline.
 StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
-  auto& [key, row_ms, from, is_locked] = *large_;
+  auto& [key, row_ms, from, is_locked] = large_.front();
   if (const auto* rules = group.strong().rules();
       rules != nullptr && rules->rule_of(key) != nullptr) {
     turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
-    large_.reset();
+    large_.pop_front();
     return {};
   }
   is_locked = !group.locks().allows(key.db, key.key, KeyLocks::Use::write);
@@ -306,11 +339,13 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
   }
   std::optional<CellName> next;
   bool erased = false;
+  bool is_evicted = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
         if (!Object(transaction, key, Object::Fields::named_reads).expired()) {
           return;  // a client has written the key again
         }
+        is_evicted = transaction.is_evicted(key);
         next = delete_part(transaction, key, from, /*expired=*/true);
         erased = !next;
       },
@@ -320,16 +355,16 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   if (next) {
-    large_->from = *next;
+    from = next;
     return {};
   }
-  if (erased) {
+  if (!erased) {  // it may have a later deadline
+    turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
+  } else if (!is_evicted) {
     ++expired_;
     group.keyspace_events().expired(key);
-  } else {  // it may have a later deadline
-    turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
   }
-  large_.reset();
+  large_.pop_front();
   return {};
 }
 
@@ -342,7 +377,7 @@ std::uint64_t Expiry::wait_us(std::int64_t due_ms) const {
 void Expiry::schedule(const MemTable& memtable, const Time& time) {
   next_ms_ = memtable.expiry_queue().next_deadline().value_or(never_expires);
   std::uint64_t due = time.now.monotonic_us + wait_us(time.due_ms);
-  if (large_) {
+  if (!large_.empty()) {
     due = time.now.monotonic_us;
   }
   if (!turns_.empty()) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -29,6 +30,8 @@ class Expiry {
     std::int64_t now_ms = 0;  // on the clock for deadlines
     std::int64_t due_ms = 0;  // keys and fields with deadlines up to here are deleted
     bool leads = false;       // this node is the leader of strong keys
+    // True if every connected member that takes writes has reported this op. Empty: always true.
+    std::function<bool(const Dot&)> members_have{};
   };
 
   // Writes at most two entries, unless commands have met many fields that have ended.
@@ -42,7 +45,7 @@ class Expiry {
   // Only the leader deletes a strong key, in a batch. Every node looks at it again until it is
   // gone.
   [[nodiscard]] bool has_strong_due() const { return !strong_due_.empty(); }
-  void expire_strong(Transaction& batch);  // one key
+  void expire_strong(Transaction& batch);  // one key, or one part of a large one
 
  private:
   using Turn = ExpiryQueue::DueKey;
@@ -50,7 +53,7 @@ class Expiry {
   struct Large {
     ObjectKey key;
     std::optional<std::int64_t> row_ms;  // as in its turn
-    CellName from;                       // counters before this one are reset
+    std::optional<CellName> from{};      // counters before this one are reset
     bool is_locked = false;
   };
   struct Findings;
@@ -61,6 +64,8 @@ class Expiry {
   [[nodiscard]] std::vector<Turn> take_turns(Group& group, const Time& time);
   void check_strong(Group& group, Turn turn, const Time& time);
   [[nodiscard]] StoreResult<void> expire_keys(Group& group, const Time& time);
+  [[nodiscard]] static bool awaits_members(Transaction& transaction, const ObjectKey& key,
+                                           const Time& time);
   static void expire_key(Transaction& transaction, const MemTable& memtable, const Turn& turn,
                          std::int64_t due_ms, Findings& findings);
   void follow_up(Group& group, Findings findings, const Time& time);
@@ -71,9 +76,10 @@ class Expiry {
   std::multimap<std::uint64_t, Turn> turns_;  // by the monotonic time of this node's turn, in us
   std::vector<Turn> locked_;    // they return to `turns_`, with the time 0, when a lock is released
   std::uint64_t releases_ = 0;  // KeyLocks::releases at the last step
-  std::optional<Large> large_;
+  std::deque<Large> large_;     // the first one is being deleted
   std::set<ObjectKey> strong_due_;
-  BackfillWaits backfills_;     // of the keys in `turns_`
+  std::map<ObjectKey, CellName> strong_parts_;  // of large strong keys: as `Large::from`
+  BackfillWaits backfills_;                     // of the keys in `turns_`
   std::size_t one_by_one_ = 0;  // the number of keys that are still to be tried one by one
   std::int64_t next_ms_ = never_expires;  // the earliest deadline that `due_us_` takes into account
   std::uint64_t due_us_ = 0;

@@ -328,11 +328,13 @@ void hsetex(Call& call) {
   bool deleted = false;
   for (std::size_t i = options->first; i < call.size(); i += 2) {
     // A deleted field may have left its deadline behind.
-    const bool keeps = options->keeps && CountedRegister::field(*object, call[i]).exists();
-    const auto kept = keeps ? object->field_deadline(call[i]) : std::nullopt;
-    (void)CountedRegister::assign_field(*object, call[i], call[i + 1]);
-    if (const auto at = options->at ? options->at : kept) {
-      deleted = expire_field(call, *object, call[i], *at) == was_deleted || deleted;
+    if (options->keeps && CountedRegister::field(*object, call[i]).exists()) {
+      CountedRegister::field(*object, call[i]).assign_keeping_ttl(call[i + 1]);
+    } else {
+      (void)CountedRegister::assign_field(*object, call[i], call[i + 1]);
+    }
+    if (options->at) {
+      deleted = expire_field(call, *object, call[i], *options->at) == was_deleted || deleted;
     }
   }
   if (deleted) {

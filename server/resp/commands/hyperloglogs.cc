@@ -50,7 +50,7 @@ std::optional<bool> count_in(const Call& call, Object object, const HyperLogLog&
   }
   HyperLogLog all = *before;
   all.join(more);
-  object.clear_for(ObjectType::hyperloglog, true);
+  object.clear_for(ObjectType::hyperloglog, Object::Ttl::keep);
   return replica::join_hyperloglog(object, all);
 }
 

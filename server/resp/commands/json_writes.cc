@@ -145,6 +145,7 @@ void json_mset(Call& call) {
     }
     values.push_back(std::move(*value));
   }
+  call.tx->keep_in_one_entry();
   bool are_all_set = true;
   for (std::size_t i = 1; i < call.size() && !call.tx->error(); i += 3) {
     replica::Object object = call.object(call[i]);

@@ -71,10 +71,14 @@ Object to_overwrite(const Call& call, std::size_t key, std::size_t text) {
   return {*call.tx, {call.db, call[key]}, Object::NewText{call[text].size()}};
 }
 
-// `keep_deadline`: also if the caller gives the key another deadline next, which replaces this one.
-void replace(Object& object, std::string_view value, bool keep_deadline = false) {
-  object.clear_for(ObjectType::string, keep_deadline);
-  CountedRegister::assign_string(object, value);
+void replace(Object& object, std::string_view value, Object::Ttl ttl = Object::Ttl::clear) {
+  const auto write = [&] { CountedRegister::assign_string(object, value); };
+  if (ttl == Object::Ttl::keep) {
+    object.replace_keeping_ttl(ObjectType::string, std::cref(write));
+  } else {
+    object.clear_for(ObjectType::string, ttl);
+    write();
+  }
 }
 
 // ---------------------------------------------------------------- reading
@@ -220,7 +224,9 @@ void store(const Call& call, Object& object, std::size_t key, const SetOptions& 
     call.object(call[key]).erase();  // it has expired already
     return;
   }
-  replace(object, call[key + 1], options.keep_deadline || deadline);
+  const Object::Ttl without_deadline =
+      options.keep_deadline ? Object::Ttl::keep : Object::Ttl::clear;
+  replace(object, call[key + 1], deadline ? Object::Ttl::replace : without_deadline);
   if (deadline) {
     object.expire_at(*deadline);
   }
@@ -340,7 +346,7 @@ void set_with_time(Call& call, ExpireUnit unit) {
   if (!deadline) {
     return;
   }
-  replace(object, call[3], true);
+  replace(object, call[3], Object::Ttl::replace);
   object.expire_at(*deadline);
   call.reply.ok();
 }

@@ -410,7 +410,8 @@ KeysBefore KeyEvents::look(const Call& call) const {
   for (const std::size_t place : key_positions(call.info, call.args)) {
     const Object object(*call.tx, {call.db, call[place]}, Object::Fields::named);
     if (before.places.try_emplace(object.key(), before.keys.size()).second) {
-      before.keys.push_back({object.key(), object.exists(), object.expired(),
+      before.keys.push_back({object.key(), object.exists(),
+                             object.expired() && !object.transaction().is_evicted(object.key()),
                              object.size(ObjectType::set), call.tx->has_hidden(object.key())});
     }
   }

@@ -318,6 +318,7 @@ void Executor::refuse(const wire::Error& error) {
   const char* code = error.reason == wire::ErrorReason::no_quorum      ? "CLUSTERDOWN "
                      : error.reason == wire::ErrorReason::rule_pending ? "TRYAGAIN "
                      : error.reason == wire::ErrorReason::splitting    ? "TRYAGAIN "
+                     : error.reason == wire::ErrorReason::deleting     ? "TRYAGAIN "
                      : error.code == wire::ErrorCode::not_ready        ? "LOADING "
                                                                        : "ERR ";
   session_.blocked().unblock();

@@ -92,14 +92,19 @@ void Act::clear_for(ObjectType type, bool keep_deadline) {
                             other == ObjectType::json;
     others = others || (object_.has(other) && (other != type || collection));
   }
-  if (others) {
-    const auto old_deadline = deadline();
-    erase();
-    if (keep_deadline && old_deadline) {
-      create(type);  // otherwise the deadline would belong to no key
-      set_deadline(*old_deadline);
-      return;
+  if (others && keep_deadline && object_.deadline) {
+    oracle_.take(key_, view_, [](const Oracle::Atom& atom) {
+      return atom.part != Part::deadline && atom.part != Part::remove;
+    });
+    look();
+    if (type != ObjectType::string) {
+      leave({.part = Part::header, .type = type});
     }
+    answer_.wrote = true;
+    return;
+  }
+  if (others) {
+    erase();
   } else if (!keep_deadline && object_.deadline) {
     take_deadline();
   }
