@@ -139,6 +139,7 @@ starling_library(starling_replica
     replica/state_machine/data_size.cc
     replica/state_machine/data_survey.cc
     replica/state_machine/expiry.cc
+    replica/state_machine/volatile_keys.cc
     replica/state_machine/group.cc
     replica/state_machine/group_admission.cc
     replica/state_machine/group_apply.cc

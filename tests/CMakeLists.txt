@@ -120,6 +120,8 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/transfer_indexer_test.cc
     server/replica/key_count_test.cc
     server/replica/key_uses_test.cc
+    server/replica/expiring_bytes_test.cc
+    server/replica/volatile_keys_test.cc
     server/replica/keyspace_test.cc
     server/replica/linear_hash_map_test.cc
     server/replica/log_index_test.cc

@@ -1,13 +1,13 @@
 #include "server/replica/key_evictor.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
 
 #include "crdt/mutants.h"
 #include "server/replica/base/splitmix.h"
-#include "server/replica/objects/flush.h"
 
 namespace starling::replica {
 namespace {
@@ -15,6 +15,7 @@ namespace {
 // Of so many keys in a sample at most one is evicted.
 constexpr std::size_t keys_per_victim = 8;
 constexpr std::size_t smallest_sample = 64;
+constexpr std::size_t volatile_sample = 256;
 
 // A bound with a policy that this program does not know counts as none.
 DataBound bound_of(const Link& link) {
@@ -45,6 +46,10 @@ void KeyEvictor::run_with_bound(Now now) {
   share_uses(now);
   may_delay_ = false;
   if (size_.is_on() && !readiness_.cannot_serve()) {
+    size_.advance(group_.deadline_clocks().now_ms(now));
+    if (const auto measured = survey_.measure_new_keys(bound_.policy); !measured) {
+      pause_after(measured.error(), now);
+    }
     watch_evictor(now);
     const bool is_elected = evictor_ == group_.self().node || mutant("every_member_evicts");
     const bool stands_in = is_evictor_late_ && bound_ == config_.data_bound;
@@ -95,14 +100,12 @@ void KeyEvictor::elect(Now now) {
 }
 
 void KeyEvictor::adopt(const DataBound& bound) {
-  if (bound.max_bytes == 0) {
-    size_.turn_off();
-  } else if (!size_.is_on() || bound.policy != bound_.policy) {
-    size_.turn_on();  // anew, because the policy tells which keys are evictable
+  if (bound.max_bytes == 0 || !size_.is_on() || bound.policy != bound_.policy) {
+    group_.adopt_policy(bound);
   }
   bound_ = bound;
   sample_ = {};
-  victims_.resize(rest_ ? 1 : 0);
+  victims_.clear();
   const bool ranks = is_lru(bound.policy) || is_lfu(bound.policy);
   group_.key_uses().reserve(ranks ? std::min(bound.max_bytes, config_.memory_bytes) / 8 : 0);
   group_.key_uses().rank_by_frequency(is_lfu(bound.policy));
@@ -169,15 +172,13 @@ void KeyEvictor::work(bool evicts, Now now) {
     if (exceeds_limit() || is_full()) {
       return 0;
     }
-    return must_evict || !size_.is_complete() || size_.uncertainty() > slack() ? 500 : 100'000;
+    return must_evict || is_size_uncertain() ? 500 : 100'000;
   };
   if (const auto pause = pause_us();
       pause && now.monotonic_us >= std::max(stepped_us_ + *pause, retry_us_)) {
     stepped_us_ = now.monotonic_us;
     if (const auto stepped = step(evicts, now); !stepped) {
-      pending_.report(Severity::error,
-                      "keys could not be measured or evicted: " + stepped.error().message);
-      retry_us_ = now.monotonic_us + 10 * second_us;
+      pause_after(stepped.error(), now);
     }
   }
   if (const auto pause = pause_us()) {
@@ -185,42 +186,70 @@ void KeyEvictor::work(bool evicts, Now now) {
   }
 }
 
-StoreResult<void> KeyEvictor::step(bool evicts, Now now) {
-  if (!evicts) {  // a key that is deleted in part must still go
-    victims_.resize(rest_ ? 1 : 0);
+void KeyEvictor::pause_after(const StoreError& error, Now now) {
+  if (now.monotonic_us >= retry_us_) {
+    pending_.report(Severity::error, "keys could not be measured or evicted: " + error.message);
+    retry_us_ = now.monotonic_us + 10 * second_us;
   }
-  if (victims_.empty()) {
-    const bool samples = evicts && size_.estimate() > bound() && has_evictable_keys();
-    auto stepped = survey_.step(bound_.policy, slack() / 16, samples ? &sample_ : nullptr);
+}
+
+StoreResult<void> KeyEvictor::step(bool evicts, Now now) {
+  if (!evicts) {
+    victims_.clear();
+  }
+  if (!victims_.empty()) {
+    return evict_victims(now);
+  }
+  const bool samples = evicts && size_.estimate() > bound() && has_evictable_keys();
+  const bool reads_sample = samples && !volatile_keys_.is_on();
+  if (!samples || reads_sample || !exceeds_bound() || is_size_uncertain()) {
+    auto stepped = survey_.step(bound_.policy, slack() / 16, reads_sample ? &sample_ : nullptr);
     if (!stepped || !samples) {
       sample_ = {};
       return stepped;
     }
-    if (sample_.keys.size() >= smallest_sample || sample_.segments >= DataSize::segments) {
-      choose_victims();
-    }
   }
-  return victims_.empty() ? StoreResult<void>() : delete_victims(now);
+  if (volatile_keys_.is_on()) {
+    for (const auto& [hash, deadline_ms] : volatile_keys_.sample(volatile_sample)) {
+      sample_.keys.push_back({.key = {}, .hash = hash, .deadline = deadline_ms});
+    }
+  } else if (sample_.keys.size() < smallest_sample && sample_.segments < DataSize::segments) {
+    return {};
+  }
+  const auto chosen = choose_victims();
+  return !chosen || victims_.empty() ? chosen : evict_victims(now);
 }
 
 // Takes the lowest ranks of the sample, as far as the data exceeds the bound.
-void KeyEvictor::choose_victims() {
+StoreResult<void> KeyEvictor::choose_victims() {
+  std::vector<MeasuredKey> keys = std::exchange(sample_, {}).keys;
   std::vector<std::pair<std::uint64_t, MeasuredKey*>> ranked;
   std::int64_t excess = size_.confirmed() - bound();
   if (excess > 0) {
-    ranked.reserve(sample_.keys.size());
-    for (MeasuredKey& key : sample_.keys) {
+    ranked.reserve(keys.size());
+    for (MeasuredKey& key : keys) {
       ranked.emplace_back(rank_of(key), &key);
     }
   }
-  const std::size_t most = (ranked.size() + keys_per_victim - 1) / keys_per_victim;
-  std::ranges::partial_sort(ranked, ranked.begin() + static_cast<std::ptrdiff_t>(most));
-  for (std::size_t i = 0; i < most && excess > 0; ++i) {
-    excess -= ranked[i].second->bytes;
-    victims_.push_back(std::move(*ranked[i].second));
+  const std::size_t count = (ranked.size() + keys_per_victim - 1) / keys_per_victim;
+  std::ranges::partial_sort(ranked, ranked.begin() + static_cast<std::ptrdiff_t>(count));
+  for (std::size_t i = 0; i < count && excess > 0; ++i) {
+    MeasuredKey& key = *ranked[i].second;
+    if (key.bytes == 0) {  // of `volatile_keys_`
+      auto found = survey_.find(bound_.policy, key.hash);
+      if (!found) {
+        return std::unexpected(found.error());
+      }
+      if (!*found) {
+        volatile_keys_.erase(key.hash);
+        continue;
+      }
+      key = std::move(**found);
+    }
+    excess -= key.bytes;
+    victims_.push_back(std::move(key));
   }
-  sample_.keys.clear();
-  sample_.segments = 0;
+  return {};
 }
 
 std::uint64_t KeyEvictor::rank_of(const MeasuredKey& key) {
@@ -238,35 +267,41 @@ bool KeyEvictor::is_still_evictable(Transaction& transaction, const ObjectKey& k
   if (transaction.has_touched(key) || !group_.memtable().exists(key).value_or(false)) {
     return false;
   }
-  const DottedCell& deadline = transaction.dotted(key, {CellKind::deadline, ""});
-  return is_evictable(group_, bound_.policy, key, deadline_of(deadline));
+  const auto deadline =
+      deadline_of(transaction.dotted(key, {CellKind::deadline, ""}), group_.memtable().offsets());
+  return deadline.value_or(never_expires) > transaction.now_ms() &&
+         is_evictable(group_, bound_.policy, key, deadline);
 }
 
-// Writes one entry.
-StoreResult<void> KeyEvictor::delete_victims(Now now) {
+// Writes one entry. A delete would leave the concurrent writes of other members, without the rest
+// of their key. So only a node without members deletes, and only small keys (R12.2).
+StoreResult<void> KeyEvictor::evict_victims(Now now) {
   constexpr std::size_t ops_per_entry = 1000;
   constexpr std::size_t bytes_per_entry = 256u << 10;
+  constexpr std::int64_t max_deleted_cells = 512;
   const auto evict = [&](Transaction& transaction) {
+    const bool may_delete = transaction.alone() || mutant("evicts_by_delete");
     for (; !victims_.empty() && transaction.op_count() < ops_per_entry &&
            transaction.bytes() < bytes_per_entry;
          victims_.pop_front()) {
-      const auto& [key, hash, bytes, deadline] = victims_.front();
-      const bool is_unlocked = group_.locks().allows(key.db, key.key, KeyLocks::Use::write);
-      if (is_unlocked && is_still_evictable(transaction, key)) {
-        rest_ = delete_part(transaction, key, rest_, /*expired=*/false);
-        transaction.count_evicted(rest_ ? 0 : static_cast<std::uint64_t>(bytes));
-      } else if (is_unlocked) {
-        rest_.reset();
+      const MeasuredKey& victim = victims_.front();
+      const ObjectKey& key = victim.key;
+      if (!group_.locks().allows(key.db, key.key, KeyLocks::Use::write) ||
+          !is_still_evictable(transaction, key)) {
+        continue;
       }
-      if (rest_) {
-        return;
+      if (may_delete && victim.cells <= max_deleted_cells &&
+          std::cmp_less(victim.bytes, bytes_per_entry)) {
+        transaction.kill(key);
+      } else {
+        transaction.expire_now(key);
       }
+      transaction.count_evicted(static_cast<std::uint64_t>(victim.bytes));
     }
   };
   const auto ran = group_.run(evict, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
   if (!ran) {
     victims_.clear();
-    rest_.reset();
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   return {};

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <deque>
-#include <optional>
 #include <vector>
 
 #include "server/replica/base/clock.h"
@@ -18,8 +17,8 @@
 namespace starling::replica {
 
 // Connected members follow the smallest of their bounds. All of them measure the data, report the
-// keys that their clients use, and delay or refuse writes. One of them, the evictor, deletes keys
-// with ordinary entries. Decision 0067 has the reasons.
+// keys that their clients use, and delay or refuse writes. One of them, the evictor, hides keys
+// by their deadlines, and expiry deletes them. Decision 0067 has the reasons.
 // Runs on: main thread.
 class KeyEvictor {
  public:
@@ -31,6 +30,7 @@ class KeyEvictor {
         readiness_(readiness),
         pending_(pending),
         size_(group.data_size()),
+        volatile_keys_(group.volatile_keys()),
         survey_(group) {}
 
   // Call this in each tick, before the record is taken.
@@ -60,7 +60,11 @@ class KeyEvictor {
   [[nodiscard]] bool exceeds_limit() const { return size_.estimate() > bound() + bound() / 13; }
   [[nodiscard]] bool has_evictable_keys() const {
     return bound_.policy != EvictionPolicy::noeviction &&
-           (size_.measured().evictable_keys > 0 || !size_.is_complete());
+           (!size_.is_complete() || (volatile_keys_.is_on() ? !volatile_keys_.empty()
+                                                            : size_.measured().evictable_keys > 0));
+  }
+  [[nodiscard]] bool is_size_uncertain() const {
+    return !size_.is_complete() || size_.uncertainty() > slack();
   }
 
   void run_with_bound(Now now);
@@ -71,10 +75,11 @@ class KeyEvictor {
   [[nodiscard]] bool can_evict(Now now);
   void work(bool evicts, Now now);
   [[nodiscard]] StoreResult<void> step(bool evicts, Now now);
-  void choose_victims();
+  [[nodiscard]] StoreResult<void> choose_victims();
+  void pause_after(const StoreError& error, Now now);
   [[nodiscard]] std::uint64_t rank_of(const MeasuredKey& key);
   [[nodiscard]] bool is_still_evictable(Transaction& transaction, const ObjectKey& key);
-  [[nodiscard]] StoreResult<void> delete_victims(Now now);
+  [[nodiscard]] StoreResult<void> evict_victims(Now now);
   void allow_writes();
 
   const Config& config_;
@@ -83,6 +88,7 @@ class KeyEvictor {
   const Readiness& readiness_;
   PendingEffects& pending_;
   DataSize& size_;
+  VolatileKeys& volatile_keys_;
   DataSurvey survey_;
 
   // -- the members --
@@ -103,7 +109,6 @@ class KeyEvictor {
   std::uint64_t retry_us_ = 0;  // after an error
   DataSurvey::Sample sample_;
   std::deque<MeasuredKey> victims_;
-  std::optional<CellName> rest_;  // of the first victim, if it takes several entries
   std::uint64_t random_ = config_.random_seed;
 
   // -- writes --

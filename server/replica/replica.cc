@@ -306,7 +306,9 @@ void Replica::Impl::expire(Now now) {
     orphans.step(*group_, now, now_ms);
     pending_.wake_at(now.monotonic_us + pause_us);
   }
-  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads()};
+  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads(), [this](const Dot& dot) {
+                            return replicator_.catch_up().members_have(dot);
+                          }};
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, time);
   expiry_wait_.set_blocked(group_->locks(),
                            stepped && expiry_.is_blocked() && !mutant("expiry_starves"));

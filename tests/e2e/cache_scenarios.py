@@ -1,10 +1,11 @@
 """--max-data and the eviction policies, on real nodes."""
 
+import concurrent.futures
 import contextlib
 import random
 
 from harness import PATIENCE, check, check_contains, check_equal, count_up, eventually
-from resp_client import OK, QUEUED, Connection, is_error
+from resp_client import OK, QUEUED, Connection, is_error, is_nil
 from shards import ShardedCluster, ask, words_of
 
 BOUND = 1 << 20
@@ -98,7 +99,7 @@ def scenario_hot_keys_survive_the_evictor(lab):
             read(reader, hot)
             present(reader, cold)  # no use
             fill(third, names(prefix, 64, first))
-        eventually(lambda: ask(reader, "DBSIZE") <= ROOM, "the excess is evicted")
+        eventually(lambda: len(ask(reader, "KEYS", "*")) <= ROOM, "the excess is evicted")
         check_equal((present(reader, hot), present(reader, cold)), (50, 0), "hot and cold keys")
 
     flood("x")
@@ -213,6 +214,97 @@ def scenario_collections_on_disk_are_measured_and_evicted(lab):
     fill(node, names("new", 2 * ROOM))
     await_size(node, BOUND)
     check_equal(present(node, ["hash", "set"]), 0, "the oldest keys that are left")
+
+
+VISIT = """
+if redis.call('exists', KEYS[1]) == 0 then
+  redis.call('hset', KEYS[1], 'user', ARGV[1], 'token', string.rep('t', 900))
+  redis.call('expire', KEYS[1], 3600)
+end
+redis.call('hset', KEYS[1], 'seen', ARGV[1])
+if redis.call('incr', KEYS[2]) == 1 then redis.call('expire', KEYS[2], 3600) end"""
+TORN = """local torn = {}
+for _, key in ipairs(redis.call('keys', '*')) do
+  if redis.call('ttl', key) == -1 or (key:find('^session') and redis.call('hlen', key) % 3 ~= 0) then table.insert(torn, key) end
+end
+return torn"""
+
+
+def scenario_writers_at_other_nodes_meet_whole_keys(lab):
+    """sessions and counters that two other members keep writing lose no field and no TTL, and none counts as expired"""
+    nodes = await_evictor(*lab.cluster("a", "b", "c", flags=bounded("allkeys-random")))
+
+    def visit(node):
+        users = random.Random(node.name).choices(range(2 * ROOM), k=12_000)
+        return set(pipeline(node, [("EVAL", VISIT, 2, f"session:{user}", f"rate:{user}", user) for user in users]))
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        check(all(is_nil(reply) for replies in pool.map(visit, nodes[1:]) for reply in replies), "a script has failed")
+    eventually(lambda: ask(nodes[0], "DBSIZE") <= 3 * ROOM, "the evicted keys are deleted")
+    nodes[0].wait_converged()
+    check(int(info(nodes[0])["evicted_keys"]) > ROOM, "too few keys were evicted for a race")
+    for node in nodes:
+        check_equal((ask(node, "EVAL", TORN, 0), info(node)["expired_keys"]), ([], "0"), f"torn and expired keys at {node.name}")
+
+
+def scenario_a_hash_of_counters_goes_at_once(lab):
+    """a reader sees all fields of a large hash or none, and the eviction is its only event"""
+    node = lab.node("a", *bounded("allkeys-lru"), "--notify-keyspace-events", "Kxe")
+    fields = names("f", 20_000)
+    pipeline(node, [("HINCRBY", "hash", field, 1) for field in fields])
+    with connected(node) as subscriber:
+        subscriber.ask(b"SUBSCRIBE", b"__keyspace@0__:hash", b"end")
+        subscriber.read()
+        sizes = set()
+        with connected(node) as reader:
+            reader.ask(b"CLIENT", b"NO-TOUCH", b"ON")
+            for key in names("k", ROOM // 2):
+                reader.ask(*words_of("SET", key, VALUE))
+                sizes.add(reader.ask(b"HLEN", b"hash"))
+            eventually(lambda: sizes.add(reader.ask(b"HLEN", b"hash")) or 0 in sizes, "the hash is evicted")
+        check_equal(sizes, {0, len(fields)}, "the sizes of the hash")
+        eventually(lambda: ask(node, "DBSIZE") == len(ask(node, "KEYS", "*")), "the hash is deleted")
+        ask(node, "PUBLISH", "end", "end")
+        check_equal([subscriber.read()[2] for _ in range(2)], [b"evicted", b"end"], "the events of the hash")
+
+
+def scenario_texts_of_scripts_displace_no_key(lab):
+    """EVAL with ever new texts, twice as large as the bound together, evicts nothing"""
+    node = lab.node("a", *bounded("allkeys-lru"))
+    keys = names("k", ROOM // 2)
+    fill(node, keys)
+    pipeline(node, [("EVAL", f"--{VALUE}\nreturn {number}", 0) for number in range(2 * ROOM)])
+    fill(node, names("new", 1))
+    await_size(node, (len(keys) + 1) * KEY_SIZE)
+    check_equal((present(node, keys), info(node)["evicted_keys"]), (len(keys), "0"), "the keys, and evictions")
+
+
+def scenario_eviction_does_not_read_what_it_leaves(lab):
+    """a write costs as many visited cells beside 100,000 keys without a TTL as beside 1,000, and few beside a hot sorted set"""
+
+    def visits_per_write(name, policy, lasting, size, touch):
+        node = lab.node(name, "--max-data", str(size + BOUND), "--maxmemory-policy", policy)
+        pipeline(node, lasting)
+        await_size(node, size)
+        visited = []
+        for keys in names("a", 2 * ROOM), names("b", 8 * ROOM):
+            pipeline(node, [command for key in keys for command in (("SET", key, VALUE, "EX", 1000), touch)])
+            cells = int(info(node)["evicted_keys"])
+            eventually(lambda: node.metrics()["starling_evicted_keys_total"] >= cells, "the metrics are current")
+            visited.append(node.metrics()["starling_cells_visited_total"])
+        check(cells > 8 * ROOM, f"{name} has evicted only {cells} keys")
+        node.kill()
+        return (visited[1] - visited[0]) / (8 * ROOM)
+
+    def strings(count):
+        commands = [("MSET", *(word for key in names("p", 500, first) for word in (key, "v"))) for first in range(0, count, 500)]
+        return commands, count * (32 + 10 + 16 + 1), ("PING",)
+
+    few, many = (visits_per_write(f"n{count}", "volatile-lru", *strings(count)) for count in (1000, 100_000))
+    check(many < 2 * few, f"a write visits {few:.0f} cells beside few keys without a TTL, and {many:.0f} beside many")
+    members = [("ZADD", "hot", *(word for name in names("m", 500, first) for word in (1, name))) for first in range(0, 200_000, 500)]
+    beside_set = visits_per_write("set", "allkeys-lru", members, 32 + 3 + 200_000 * (16 + 10 + 8), ("ZCARD", "hot"))
+    check(beside_set < 200, f"a write visits {beside_set:.0f} cells beside a sorted set that it does not change")
 
 
 def scenario_each_shard_has_its_own_bound(lab):

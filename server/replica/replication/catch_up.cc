@@ -36,7 +36,8 @@ void CatchUp::greeted(std::uint64_t node) {
   member.has_stopped = false;
 }
 
-void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime time) {
+void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime time,
+                    bool takes_writes) {
   const auto known = members_.find(node);
   if (known == members_.end()) {
     return;
@@ -46,6 +47,7 @@ void CatchUp::heard(std::uint64_t node, const VersionVector& applied, ReportTime
     member.is_connected = true;
     member.waited_us = 0;
   }
+  member.takes_writes = takes_writes;
   member.latest_sent_us = time.sent_us;
   reach(member);
   if (!member.goal_us || !member.goal.leq(applied)) {
@@ -60,7 +62,15 @@ void CatchUp::reach(Progress& member) const {
   if (member.goal_us && member.goal.leq(applied_)) {
     member.reached_us = std::max(member.reached_us, std::exchange(member.goal_us, {}));
     member.reached_sent_us = member.goal_sent_us;
+    member.reached = member.goal;
   }
+}
+
+bool CatchUp::members_have(const Dot& dot) const {
+  return std::ranges::all_of(members_, [&](const auto& known) {
+    const Progress& member = known.second;
+    return !member.is_connected || !member.takes_writes || member.reached.covers(dot);
+  });
 }
 
 // The time of arrival does not count, because then a member that hangs or is late would make all

@@ -46,7 +46,7 @@ class CatchUp {
     std::uint64_t sent_us = 0;
     std::uint64_t open_write_us = 0;  // the report may lack writes that have begun so long before
   };
-  void heard(std::uint64_t node, const VersionVector& applied, ReportTime time);
+  void heard(std::uint64_t node, const VersionVector& applied, ReportTime time, bool takes_writes);
   void disconnected(std::uint64_t node);
   // The member has ended in order. Nothing is left to wait for if this node has all of `applied`.
   void stopped(std::uint64_t node, const VersionVector& applied);
@@ -59,6 +59,10 @@ class CatchUp {
   // True if this node has reached no report since the member's Hello, or only one that was sent
   // more than two seconds before the latest (R14.1).
   [[nodiscard]] bool lags(std::uint64_t node) const;
+
+  // True if the op is in a reached report of every connected member that takes writes. This node
+  // then has all that these members wrote before they applied the op.
+  [[nodiscard]] bool members_have(const Dot& dot) const;
 
   // True while this node waits for a member that is unreachable, or of which it has reached no
   // report.
@@ -73,11 +77,13 @@ class CatchUp {
     VersionVector goal;                       // the oldest report that is not reached yet
     std::optional<std::uint64_t> goal_us;     // its time; empty: there is none
     std::optional<std::uint64_t> reached_us;  // the same for the latest one that is reached
-    std::uint64_t goal_sent_us = 0;           // `goal_us` without the age of an open write
+    VersionVector reached;
+    std::uint64_t goal_sent_us = 0;  // `goal_us` without the age of an open write
     std::optional<std::uint64_t> reached_sent_us;
     std::uint64_t latest_sent_us = 0;
     std::uint64_t waited_us = 0;  // behind the member, since its last heartbeat
     bool is_connected = false;
+    bool takes_writes = false;
     bool has_stopped = false;
   };
 

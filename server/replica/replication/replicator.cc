@@ -282,7 +282,9 @@ void Replicator::on(Link& link, const wire::Heartbeat& message, Now now) {
       link.send_times.of(steady_clock_ms(message), link.opened_us, now.monotonic_us);
   const std::uint64_t delay_us =
       link.round_trip.heard(message.echo, now.monotonic_us).value_or(now.monotonic_us - sent_us);
-  catch_up_.heard(link.node, message.applied, {sent_us, message.open_write_us});
+  const bool takes_writes =
+      message.ready && (!message.standing || message.standing->fitness <= Fitness::behind);
+  catch_up_.heard(link.node, message.applied, {sent_us, message.open_write_us}, takes_writes);
   link.inbound_stall.update(message.applied, group_.applied(), sent_us);
   link.outbound_stall.update(group_.applied(), message.applied, sent_us);
   note_vectors(link, message.applied, message.durable);

@@ -4,11 +4,15 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "crdt/cell.h"
 #include "crdt/entry.h"
+#include "server/replica/state_machine/expiring_bytes.h"
+#include "server/replica/state_machine/largest_keys.h"
 
 namespace starling::replica {
 
@@ -17,11 +21,22 @@ namespace starling::replica {
 [[nodiscard]] std::int64_t key_size(const ObjectKey& key);
 // 0 for a cell that has no value, and for headers and deadlines.
 [[nodiscard]] std::int64_t cell_size(const CellName& name, const CellValue& value);
+// False for the texts of scripts. They are never evicted, and any client can add more.
+[[nodiscard]] bool counts_for_size(const ObjectKey& key);
+
+struct MeasuredKey {
+  ObjectKey key;
+  std::uint64_t hash = 0;
+  std::int64_t bytes = 0;
+  std::int64_t cells = 0;
+  std::optional<std::int64_t> deadline{};
+  std::int64_t changed_bytes = 0;  // not 0: the size is that of an earlier visit
+};
 
 // A write does not read the value that it replaces, so no exact sum can be kept. Instead the key
 // hashes are divided into segments. Each has the size that `DataSurvey` has last measured, and a
 // guess of the changes since: every write counts as an addition, and every delete as one of average
-// size. The survey keeps the sum of the guesses small.
+// size, unless the key is among the largest. The survey keeps the sum of the guesses small.
 // Runs on: main thread.
 class DataSize {
  public:
@@ -37,12 +52,16 @@ class DataSize {
     std::int64_t cells = 0;
     std::int64_t evictable_keys = 0;
   };
-  struct Segment {
-    Tally measured;  // less the bytes that were evicted since
+  struct Figures {
+    Tally measured;  // less the bytes that are known to be gone since
     std::int64_t added = 0;
     std::int64_t removed = 0;
-    bool is_measured = false;
-    bool is_stale = true;
+  };
+  // A key that is not part of the measured size, and the guess of its size.
+  struct NewKey {
+    ObjectKey key;
+    std::uint64_t hash = 0;
+    std::int64_t added = 0;
   };
 
   [[nodiscard]] bool is_on() const { return !segments_.empty(); }
@@ -53,17 +72,33 @@ class DataSize {
   [[nodiscard]] std::uint64_t restarts() const { return restarts_; }
 
   // -- changes; these require `is_on` --
-  // `is_new_key`: no earlier op of the entry has just written this key.
-  void note(const Op& op, std::uint64_t key_hash, bool is_new_key, bool is_own);
-  void note_eviction(std::uint64_t key_hash, std::int64_t bytes);
+  // `is_first_write`: no earlier op of the entry has just written this key.
+  void note(const Op& op, std::uint64_t key_hash, bool is_first_write, bool is_own);
+  void note_deadline(std::uint64_t key_hash, std::int64_t deadline_ms);
+  // `bytes`: the sum of their sizes.
+  void note_evictions(std::span<const std::uint64_t> key_hashes, std::int64_t bytes);
+  // Counts the keys that may have expired as removed. The time is on the clock for deadlines.
+  void advance(std::int64_t now_ms);
+  [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
+
+  // -- new keys, which are measured without their neighbours --
+  // Call this before `note` of the op that creates the key.
+  void note_new_key(const ObjectKey& key, std::uint64_t key_hash);
+  [[nodiscard]] std::optional<NewKey> take_new_key();
+  void confirm(const NewKey& guess, const MeasuredKey& key);
 
   // -- for the survey --
   [[nodiscard]] bool is_stale(std::size_t segment) const { return segments_[segment].is_stale; }
   // The segment with the largest guess, if that exceeds `bytes` and is worth a visit.
   [[nodiscard]] std::optional<std::size_t> hottest(std::int64_t bytes) const;
   // A visit may take many ticks. The changes meanwhile remain as guesses.
-  [[nodiscard]] Segment begin_visit(std::size_t segment);
-  void end_visit(std::size_t segment, const Segment& before, const Tally& found);
+  [[nodiscard]] Figures begin_visit(std::size_t segment);
+  void found(const MeasuredKey& key);
+  void end_visit(std::size_t segment, const Figures& before, const Tally& found);
+  // Null if the key is not among the largest of its segment.
+  [[nodiscard]] const LargestKeys::Key* large_key(std::uint64_t key_hash) {
+    return segment_of(key_hash).largest.find(key_hash);
+  }
 
   // -- sums --
   [[nodiscard]] std::int64_t estimate() const {
@@ -80,16 +115,34 @@ class DataSize {
   [[nodiscard]] std::int64_t evicted() const { return evicted_; }
 
  private:
-  // Marks the segment as stale.
-  Segment& change(std::uint64_t key_hash);
+  struct Segment : Figures {
+    std::int64_t bytes_per_key = 0;  // averages without the largest keys
+    std::int64_t bytes_per_cell = 0;
+    bool is_measured = false;
+    bool is_stale = true;
+    bool is_being_visited = false;
+    LargestKeys largest;
+    ExpiringBytes expiring;
+  };
+
+  [[nodiscard]] Segment& segment_of(std::uint64_t key_hash) {
+    return segments_[key_hash >> (key_hash_bits - segment_bits)];
+  }
+  Segment& mark_stale(Segment& segment);
+  void guess_removal(Segment& segment, std::int64_t bytes);
+  void remove_large_key(Segment& segment, const LargestKeys::Key& key);
+  void add_expiring(Segment& segment, std::int64_t deadline_ms, std::int64_t bytes);
 
   std::vector<Segment> segments_;
-  Segment sum_;
+  Figures sum_;
+  std::map<std::uint64_t, NewKey> new_keys_;  // by hash; beyond a limit new keys stay guesses
   std::size_t unmeasured_ = 0;
   std::size_t stale_ = 0;
   std::uint64_t restarts_ = 0;
-  std::int64_t added_here_ = 0;  // by clients of this node
-  std::int64_t evicted_ = 0;     // by any member
+  std::int64_t now_ms_ = 0;
+  std::int64_t due_ms_ = never_expires;  // no bytes expire earlier
+  std::int64_t added_here_ = 0;          // by clients of this node
+  std::int64_t evicted_ = 0;             // by any member
 };
 
 }  // namespace starling::replica

@@ -58,6 +58,51 @@ StoreResult<void> DataSurvey::step(EvictionPolicy policy, std::int64_t hot_bytes
   return {};
 }
 
+StoreResult<void> DataSurvey::measure_new_keys(EvictionPolicy policy) {
+  policy_ = policy;
+  for (work_left_ = survey_step_work; work_left_-- > 0;) {
+    const auto guess = size_.take_new_key();
+    if (!guess) {
+      break;
+    }
+    Reading reading{{guess->key, guess->hash}};
+    if (auto read = read_on(reading); !read) {
+      return read;
+    }
+    if (!reading.rest && complete(reading.key)) {
+      size_.confirm(*guess, reading.key);
+    }
+  }
+  return {};
+}
+
+// Of a key that is too large for one step, the size may be too small.
+StoreResult<std::optional<MeasuredKey>> DataSurvey::find(EvictionPolicy policy,
+                                                         std::uint64_t key_hash) {
+  policy_ = policy;
+  ObjectWalk walk(group_.memtable(), key_hash);
+  for (; walk.valid() && walk.place() == key_hash; walk.next()) {
+    Reading reading{{walk.object(), key_hash}};
+    work_left_ = survey_step_work;
+    const auto seen = walk.cells(
+        [&](const CellName& name, const CellValue& value) { return see(reading, name, value); });
+    if (!seen) {
+      return std::unexpected(seen.error());
+    }
+    if (reading.rest) {
+      (void)recall(reading);
+    }
+    if (MeasuredKey& key = reading.key;
+        complete(key) && is_evictable(group_, policy, key.key, key.deadline)) {
+      return std::move(key);
+    }
+  }
+  if (!walk.status()) {
+    return std::unexpected(walk.status().error());
+  }
+  return std::nullopt;
+}
+
 void DataSurvey::begin_visit(std::size_t segment, bool is_in_turn) {
   visit_ = Visit{segment, is_in_turn, size_.begin_visit(segment), DataSize::first_hash(segment)};
 }
@@ -86,7 +131,7 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
     const auto visit = [&](const CellName& name, const CellValue& value) {
       return see(reading, name, value);
     };
-    if (group_.shard().serves(walk.object())) {
+    if (group_.shard().serves(walk.object()) && counts_for_size(walk.object())) {
       if (auto seen = walk.cells(visit); !seen) {
         return seen;
       }
@@ -96,7 +141,7 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
       visit_->large = std::move(reading);
       return {};
     }
-    count(std::move(reading));
+    count(std::move(reading.key));
   }
   if (walk.status()) {
     size_.end_visit(visit_->segment, visit_->before, visit_->found);
@@ -105,19 +150,51 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
   return walk.status();
 }
 
+// The key may have been deleted or evicted since the last step.
 StoreResult<void> DataSurvey::read_large() {
   Reading reading = *visit_->large;
-  const CellName from = *std::exchange(reading.rest, std::nullopt);
-  auto seen = group_.memtable().for_each(
+  MemTable& memtable = group_.memtable();
+  const auto deadline = memtable.read(reading.key.key, {CellKind::deadline, {}});
+  if (!deadline) {
+    return std::unexpected(deadline.error());
+  }
+  reading.key.deadline = deadline_of(std::get<DottedCell>(**deadline), memtable.offsets());
+  if (has_expired(reading.key) || !memtable.exists(reading.key.key).value_or(true)) {
+    reading.key.cells = 0;
+    reading.rest.reset();
+  } else if (sample_ == nullptr || !recall(reading)) {
+    if (auto read = read_on(reading); !read) {
+      return read;
+    }
+  }
+  if (reading.rest) {
+    visit_->large = std::move(reading);
+  } else {
+    visit_->large.reset();
+    count(std::move(reading.key));
+  }
+  return {};
+}
+
+StoreResult<void> DataSurvey::read_on(Reading& reading) {
+  const CellName from =
+      std::exchange(reading.rest, std::nullopt).value_or(CellName::first_at(CellKind{0}));
+  return group_.memtable().for_each(
       reading.key.key, from, CellKind{0xFF},
       [&](const CellName& name, const CellValue& value) { return see(reading, name, value); });
-  if (seen && reading.rest) {
-    visit_->large = std::move(reading);
-  } else if (seen) {
-    visit_->large.reset();
-    count(std::move(reading));
+}
+
+bool DataSurvey::recall(Reading& reading) {
+  MeasuredKey& key = reading.key;
+  const LargestKeys::Key* const known = size_.large_key(key.hash);
+  if (known == nullptr || known->changed_bytes > known->bytes / 16) {
+    return false;
   }
-  return seen;
+  key.bytes = known->bytes - key_size(key.key);
+  key.cells = known->cells;
+  key.changed_bytes = known->changed_bytes;
+  reading.rest.reset();
+  return true;
 }
 
 MemTable::Walk DataSurvey::see(Reading& reading, const CellName& name, const CellValue& value) {
@@ -130,20 +207,35 @@ MemTable::Walk DataSurvey::see(Reading& reading, const CellName& name, const Cel
   }
   const std::int64_t bytes = cell_size(name, value);
   reading.key.bytes += bytes;
-  reading.cells += bytes > 0 ? 1 : 0;
+  reading.key.cells += bytes > 0 ? 1 : 0;
   work_left_ -= 1 + bytes / survey_bytes_per_work;
   return MemTable::Walk::on;
 }
 
-void DataSurvey::count(Reading&& reading) {
-  if (reading.cells == 0) {
+bool DataSurvey::has_expired(const MeasuredKey& key) const {
+  return key.deadline && *key.deadline <= size_.now_ms() && !mutant("expired_keys_have_size");
+}
+
+bool DataSurvey::complete(MeasuredKey& key) {
+  const bool has_size = key.cells > 0 && !has_expired(key);
+  VolatileKeys& volatile_keys = group_.volatile_keys();
+  if (volatile_keys.is_on() && has_size && is_evictable(group_, policy_, key.key, key.deadline)) {
+    volatile_keys.put({key.hash, key.deadline.value_or(never_expires)});
+  } else {
+    volatile_keys.erase(key.hash);
+  }
+  key.bytes += key_size(key.key);
+  return has_size;
+}
+
+void DataSurvey::count(MeasuredKey&& key) {
+  if (!complete(key)) {
     return;
   }
-  MeasuredKey& key = reading.key;
-  key.bytes += key_size(key.key);
+  size_.found(key);
   DataSize::Tally& found = visit_->found;
   found.bytes += key.bytes;
-  found.cells += reading.cells;
+  found.cells += key.cells;
   ++found.keys;
   if (is_evictable(group_, policy_, key.key, key.deadline)) {
     ++found.evictable_keys;

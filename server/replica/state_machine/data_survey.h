@@ -13,20 +13,13 @@ namespace starling::replica {
 
 class ObjectWalk;
 
-struct MeasuredKey {
-  ObjectKey key;
-  std::uint64_t hash = 0;
-  std::int64_t bytes = 0;
-  std::optional<std::int64_t> deadline{};
-};
-
 // True if the policy may evict a key with this deadline (R12.2).
 [[nodiscard]] bool is_evictable(const Group& group, EvictionPolicy policy, const ObjectKey& key,
                                 const std::optional<std::int64_t>& deadline);
 
 // A hand goes round the segments of `DataSize`. Keys lie in the order of their hashes, so the hand
 // reads the disk sequentially, and any stretch of its way is a random sample of the keys. A segment
-// with a hot key is visited out of turn. Foreign keys do not count.
+// with a hot key is visited out of turn. Foreign and expired keys do not count.
 // Runs on: main thread.
 class DataSurvey {
  public:
@@ -40,18 +33,22 @@ class DataSurvey {
   // `hot_bytes`: as for DataSize::hottest. A failed step may be repeated.
   [[nodiscard]] StoreResult<void> step(EvictionPolicy policy, std::int64_t hot_bytes,
                                        Sample* sample);
+  // Measures keys of DataSize::take_new_key, for about half a millisecond at most.
+  [[nodiscard]] StoreResult<void> measure_new_keys(EvictionPolicy policy);
+  // The key with this hash; nullopt if there is none that the policy may evict.
+  [[nodiscard]] StoreResult<std::optional<MeasuredKey>> find(EvictionPolicy policy,
+                                                             std::uint64_t key_hash);
   [[nodiscard]] bool has_work() const { return visit_ || size_.any_stale(); }
 
  private:
   struct Reading {
     MeasuredKey key;
-    std::int64_t cells = 0;
     std::optional<CellName> rest{};  // of a large object: the first cell that is not counted yet
   };
   struct Visit {
     std::size_t segment = 0;
     bool is_in_turn = true;
-    DataSize::Segment before;
+    DataSize::Figures before;
     std::uint64_t place = 0;  // the key hash at which it continues
     DataSize::Tally found{};
     std::optional<Reading> large{};
@@ -62,8 +59,15 @@ class DataSurvey {
   void advance_hand(std::size_t& moves);
   [[nodiscard]] StoreResult<void> read_keys(ObjectWalk& walk);
   [[nodiscard]] StoreResult<void> read_large();
+  [[nodiscard]] StoreResult<void> read_on(Reading& reading);
   [[nodiscard]] MemTable::Walk see(Reading& reading, const CellName& name, const CellValue& value);
-  void count(Reading&& reading);
+  // Takes the size of an earlier visit instead of reading the rest, unless the key has changed
+  // much.
+  [[nodiscard]] bool recall(Reading& reading);
+  [[nodiscard]] bool has_expired(const MeasuredKey& key) const;
+  // Completes the size of a key whose cells are read. Returns false if it has none.
+  [[nodiscard]] bool complete(MeasuredKey& key);
+  void count(MeasuredKey&& key);
 
   Group& group_;
   DataSize& size_;

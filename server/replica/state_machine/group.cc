@@ -174,6 +174,7 @@ Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms
   transaction.has_seen(applied_);
   transaction.set_feature_rules(feature_rules_);
   transaction.read_groups_from(group_starts_);
+  transaction.follow_eviction(eviction_marks_, is_volatile(policy_));
   transaction.reuse(own_entry_.ops);
   return transaction;
 }

@@ -16,6 +16,7 @@
 #include "crdt/cell.h"
 #include "crdt/entry.h"
 #include "crdt/hybrid_clock.h"
+#include "server/replica/base/eviction_policy.h"
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/conflicts/conflict_journal.h"
@@ -37,6 +38,7 @@
 #include "server/replica/state_machine/stream_arrivals.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/state_machine/tracked_keys.h"
+#include "server/replica/state_machine/volatile_keys.h"
 #include "server/replica/state_machine/watched_keys.h"
 #include "wire/messages.h"
 
@@ -131,6 +133,9 @@ class Group {
   // -- key eviction (group_evictions.cc) --
   [[nodiscard]] DataSize& data_size() { return data_size_; }
   [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
+  [[nodiscard]] VolatileKeys& volatile_keys() { return volatile_keys_; }
+  // Begins to measure the data anew, unless `bound` is none.
+  void adopt_policy(const DataBound& bound);
   // Since the start: the keys that any member has evicted, and such entries of other members.
   [[nodiscard]] std::uint64_t evicted_keys() const { return evicted_keys_; }
   [[nodiscard]] std::uint64_t peer_evictions() const { return peer_evictions_; }
@@ -308,12 +313,17 @@ class Group {
   // Call these before the entry is applied.
   void note_evictions(const Entry& entry);
   void note_sizes_and_uses(const Entry& entry);
+  void note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash);
+  void restart_measuring();
+  // The keys that an entry of evictions takes away at this node.
+  [[nodiscard]] std::vector<const ObjectKey*> evicted_by(const Entry& entry);
+  // True if the key is stored, and no eviction hides it.
+  [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
   void apply_seal(const Entry& entry);
   void drop_sealed();
   // Reports the changes of an entry to KeyspaceEvents, before it is applied. Returns the keys that
   // it expires, for `tell_expired` after that.
   [[nodiscard]] std::vector<ObjectKey> tell(const Entry& entry, bool is_own);
-  void tell_evicted(const Entry& entry);
   // A key that another node has renewed meanwhile lives on.
   void tell_expired(const std::vector<ObjectKey>& keys);
   // Writes the ops of the transaction as the next entry of this origin.
@@ -403,6 +413,9 @@ class Group {
   std::uint64_t entries_from_peers_ = 0;
   DataSize data_size_;
   KeyUses key_uses_;
+  EvictionPolicy policy_ = EvictionPolicy::noeviction;
+  VolatileKeys volatile_keys_;
+  EvictionMarks eviction_marks_;
   std::uint64_t evicted_keys_ = 0;
   std::uint64_t peer_evictions_ = 0;
 };

@@ -196,6 +196,7 @@ void Group::drop_sealed() {
   std::erase_if(streams_, sealed);
   std::erase_if(awaited_, sealed);
   std::erase_if(stalled_, sealed);
+  eviction_marks_.drop_sealed(applied_);
   for (const auto& seal : applied_.seals()) {
     held_.drop(seal.node, seal.epoch);
   }

@@ -134,7 +134,9 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
     return gone;
   }
   if (entry.evicted_bytes > 0) {
-    tell_evicted(entry);
+    for (const ObjectKey* key : evicted_by(entry)) {
+      changes_.evicted(*key);
+    }
     return gone;
   }
   const std::span<const Op> ops = entry.ops;
@@ -147,7 +149,7 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
     const auto* kill = std::get_if<Kill>(&op.change);
     if (kill != nullptr && kill->expired) {
       expired = &op.key.object;
-      if (memtable_.exists(*expired).value_or(true)) {  // else another node was faster
+      if (is_stored_and_not_evicted(*expired)) {  // else its end is announced already
         gone.push_back(*expired);
       }
     } else if (expired == nullptr || *expired != op.key.object ||
@@ -171,15 +173,6 @@ std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
     }
   }
   return gone;
-}
-
-void Group::tell_evicted(const Entry& entry) {
-  for (const Op& op : entry.ops) {
-    if (std::holds_alternative<Kill>(op.change) &&
-        (!is_concurrent(entry) || memtable_.exists(op.key.object).value_or(true))) {
-      changes_.evicted(op.key.object);
-    }
-  }
 }
 
 void Group::tell_expired(const std::vector<ObjectKey>& keys) {

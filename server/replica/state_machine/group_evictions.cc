@@ -1,13 +1,18 @@
 // Tells the parts of key eviction about the changes of an entry (R12).
 #include <algorithm>
+#include <vector>
 
 #include "crdt/internal_db.h"
+#include "server/replica/state_machine/data_survey.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
 namespace {
 
-bool is_kill_op(const Op& op) { return std::holds_alternative<Kill>(op.change); }
+// An entry of evictions hides a key by its deadline, or deletes it (R12.2).
+bool evicts_key(const Op& op) {
+  return std::holds_alternative<Kill>(op.change) || op.key.cell.kind() == CellKind::deadline;
+}
 
 // True for a flush, and for a change of the rules that tell which keys count or are evictable.
 bool concerns_all_keys(const Op& op) {
@@ -19,22 +24,53 @@ bool concerns_all_keys(const Op& op) {
 
 }  // namespace
 
-// The entry has only the sum of the sizes. Its keys are neighbours, and share that evenly.
+void Group::adopt_policy(const DataBound& bound) {
+  policy_ = bound.max_bytes == 0 ? EvictionPolicy::noeviction : bound.policy;
+  bound.max_bytes == 0 ? data_size_.turn_off() : data_size_.turn_on();
+  restart_measuring();
+}
+
+void Group::restart_measuring() {
+  data_size_.restart();
+  volatile_keys_ = VolatileKeys(is_volatile(policy_) ? limits_.memtable.memory_bytes / 8 : 0);
+}
+
+bool Group::is_stored_and_not_evicted(const ObjectKey& key) {
+  if (!memtable_.exists(key).value_or(true)) {
+    return false;
+  }
+  if (eviction_marks_.empty()) {
+    return true;
+  }
+  const auto deadline = memtable_.read(key, {CellKind::deadline, {}});
+  return !deadline || !eviction_marks_.cover(std::get<DottedCell>(**deadline));
+}
+
+// After a partition both sides may have evicted a key.
+std::vector<const ObjectKey*> Group::evicted_by(const Entry& entry) {
+  const bool may_be_gone = is_concurrent(entry);
+  std::vector<const ObjectKey*> keys;
+  for (const Op& op : entry.ops) {
+    if (evicts_key(op) && (!may_be_gone || is_stored_and_not_evicted(op.key.object))) {
+      keys.push_back(&op.key.object);
+    }
+  }
+  return keys;
+}
+
 void Group::note_evictions(const Entry& entry) {
   constexpr std::uint64_t max_evicted_bytes = std::uint64_t{1} << 40;  // no sum overflows
-  const std::int64_t keys = std::ranges::count_if(entry.ops, is_kill_op);
-  const auto bytes = static_cast<std::int64_t>(std::min(entry.evicted_bytes, max_evicted_bytes));
+  std::vector<std::uint64_t> hashes;
+  for (const ObjectKey* key : evicted_by(entry)) {
+    volatile_keys_.erase(hashes.emplace_back(hash_key(*key)));
+  }
+  eviction_marks_.add(entry);
   peer_evictions_ += entry.origin != self_ ? 1 : 0;
-  for (const Op& op : entry.ops) {
-    if (!is_kill_op(op)) {
-      continue;
-    }
-    // After a partition both sides may have evicted the key.
-    const bool was_there = !is_concurrent(entry) || memtable_.exists(op.key.object).value_or(true);
-    evicted_keys_ += was_there && !recovering_ ? 1 : 0;
-    if (was_there && data_size_.is_on()) {
-      data_size_.note_eviction(hash_key(op.key.object), bytes / keys);
-    }
+  evicted_keys_ += recovering_ ? 0 : hashes.size();
+  if (data_size_.is_on() && !hashes.empty()) {
+    const auto bytes = static_cast<std::int64_t>(std::min(entry.evicted_bytes, max_evicted_bytes));
+    data_size_.note_evictions(
+        hashes, bytes * std::ssize(hashes) / std::ranges::count_if(entry.ops, evicts_key));
   }
 }
 
@@ -42,22 +78,56 @@ void Group::note_sizes_and_uses(const Entry& entry) {
   const ObjectKey* key = nullptr;
   std::uint64_t key_hash = 0;
   bool is_written = false;
+  bool is_killed = false;
   for (const Op& op : entry.ops) {
     if (concerns_all_keys(op)) {
-      data_size_.restart();
+      restart_measuring();
+      continue;
+    }
+    if (!counts_for_size(op.key.object)) {
       continue;
     }
     if (key == nullptr || *key != op.key.object) {
       key = &op.key.object;
       key_hash = hash_key(*key);
-      is_written = false;
+      is_written = is_killed = false;
     }
-    const bool adds =
-        std::holds_alternative<Assign>(op.change) || std::holds_alternative<Increment>(op.change);
-    data_size_.note(op, key_hash, !is_written, entry.origin == self_);
-    if (adds && !std::exchange(is_written, true) && key_uses_.is_on()) {
+    const CellKind kind = op.key.cell.kind();
+    const bool is_kill = std::holds_alternative<Kill>(op.change);
+    const bool is_first_write = !is_written && (std::holds_alternative<Assign>(op.change) ||
+                                                std::holds_alternative<Increment>(op.change));
+    // Other policies read the neighbours of a new key anyway, for their samples.
+    if (is_first_write && volatile_keys_.is_on() && shard_.serves(*key) &&
+        (is_killed || memtable_.is_nowhere(*key) ||
+         memtable_.in_memory(*key).existence() == Presence::absent ||
+         (kind == CellKind::string_register && data_size_.large_key(key_hash) != nullptr))) {
+      data_size_.note_new_key(*key, key_hash);
+    }
+    data_size_.note(op, key_hash, is_first_write, entry.origin == self_);
+    if (is_kill || kind == CellKind::deadline) {
+      note_deadline(entry, op, key_hash);
+    }
+    if (is_first_write && key_uses_.is_on()) {
       key_uses_.note_write(key_hash);
     }
+    is_written = is_written || is_first_write;
+    is_killed = is_killed || is_kill;
+  }
+}
+
+// `op` sets or removes the deadline of its key.
+void Group::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash) {
+  const auto* const assign = std::get_if<Assign>(&op.change);
+  std::int64_t deadline = assign != nullptr ? decode_deadline(assign->bytes) : never_expires;
+  if (const DeadlineOffsets* const offsets = memtable_.offsets()) {
+    deadline = offsets->local(entry.origin, deadline);
+  }
+  data_size_.note_deadline(key_hash, deadline);
+  if (deadline != never_expires && volatile_keys_.is_on() &&
+      is_evictable(*this, policy_, op.key.object, deadline)) {
+    volatile_keys_.put({key_hash, deadline});
+  } else {
+    volatile_keys_.erase(key_hash);
   }
 }
 

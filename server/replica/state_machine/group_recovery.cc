@@ -132,7 +132,7 @@ StoreResult<void> Group::reload(std::uint64_t unix_ms) {
   blocked_keys_.wrote_everything();
   group_starts_.clear();
   stream_arrivals_.clear();
-  data_size_.restart();
+  restart_measuring();
   if (auto recovered = recover(unix_ms); !recovered) {
     return recovered;
   }

@@ -208,6 +208,12 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
     swept(node, written);
     return;
   }
+  if (written.entry.evicted_bytes > 0) {
+    history_.link(written, {});
+    node.answered = written.last().n;
+    history_.oracle().apply(written.entry, written.id);
+    return;
+  }
   if (is_removal(written.entry.ops.front().key.cell.kind())) {
     collected(node, written);
     return;
@@ -232,7 +238,7 @@ void Judge::expired(NodeHistory& node, Written& written, const Tick& tick) {
                          " that belongs to no request");
     return;
   }
-  if (knows_all_ && written.entry.evicted_bytes == 0) {
+  if (knows_all_) {
     show([&](Checker& checker) { checker.expired(event); });
   }
   history_.link(written, {});

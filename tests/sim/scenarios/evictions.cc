@@ -2,9 +2,11 @@
 #include <array>
 #include <cstdint>
 #include <string>
+#include <variant>
 
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/stage.h"
+#include "tests/sim/scenarios/strong_stage.h"
 
 namespace starling::sim {
 namespace {
@@ -117,6 +119,102 @@ void evictor_is_frozen(Stage& stage) {
   stage.settle();
 }
 
+void set_bound(Stage& stage, std::size_t nodes, const replica::DataBound& bound) {
+  for (NodeIndex node = 0; node < nodes; ++node) {
+    stage.cluster().replica(node).change({.data_bound = bound});
+  }
+}
+
+// The link stays connected, but carries no entries in this direction.
+void hold_back_entries(Stage& stage, NodeIndex from) {
+  stage.cluster().network.drop([=](std::size_t sender, std::size_t, const wire::PeerMessage& one) {
+    return sender == from && !std::holds_alternative<wire::Heartbeat>(one) &&
+           !std::holds_alternative<wire::Usage>(one);
+  });
+}
+
+// n0 evicts the only key, and n1 does not hear of that for three seconds.
+void eviction_meets_writes(Stage& stage) {
+  start_cache(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
+  (void)stage.redis(1, "HSET session user ann token " + cached_value());
+  (void)stage.redis(1, "PEXPIRE session 3600000");
+  stage.settle();
+  hold_back_entries(stage, 0);
+  set_bound(stage, 2, room_for(1, EvictionPolicy::allkeys_lru));
+  for (int turn = 0; turn < 30; ++turn) {
+    (void)stage.redis(1, "HSET session seen " + std::to_string(turn));
+    stage.run(100 * ms);
+  }
+  stage.expect(stage.view(0).data.evicted_keys > 0, "R12.2", "n0 has evicted nothing");
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  for (NodeIndex node = 0; node < 2; ++node) {
+    stage.expect_redis(node, "HLEN session", wire::Result(std::int64_t{0}));
+  }
+}
+
+void set_meets_eviction(Stage& stage) {
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
+  start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  (void)stage.redis(1, "SET " + cached_key(0) + " " + cached_value() + " EX 1000");
+  cache_keys(stage, 1, 1, 1);
+  stage.settle();
+  hold_back_entries(stage, 1);
+  stage.set(1, cached_key(0), "lasting");
+  set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
+  stage.run(second);
+  stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has evicted nothing");
+  set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  stage.expect_value(0, cached_key(0), "lasting");
+}
+
+void keys_expire_while_member_is_down(Stage& stage) {
+  start_cache(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
+  cache_keys(stage, 0, 0, 20);
+  stage.settle();
+  stage.kill(1);
+  for (int i = 20; i < 220; ++i) {
+    (void)stage.redis(0, "SET " + cached_key(i) + " " + cached_value() + " PX 200");
+    stage.run(20 * ms);
+  }
+  stage.expect(stage.view(0).data.evicted_keys == 0, "R12.1", "expired keys displace live ones");
+  stage.start(1);
+  stage.settle();
+}
+
+void large_key_comes_and_goes(Stage& stage) {
+  start_cache(stage, 1, room_for(4000, EvictionPolicy::allkeys_lru));
+  cache_keys(stage, 0, 0, 2000);
+  for (int turn = 0; turn < 6; ++turn) {
+    const std::string key = "report" + std::to_string(turn);
+    stage.set(0, key, std::string(1500 * cached_key_size, 'x'));
+    stage.run(second);
+    for (int i = 0; i < 150; ++i) {  // so that the survey has other segments to visit first
+      stage.set(0, cached_key(i), cached_value());
+    }
+    (void)stage.redis(0, "DEL " + key);
+  }
+  expect_cached(stage, 1, 2000, 2000);
+}
+
+void root_is_set_beside_persist(Stage& stage) {
+  add_nodes(stage, 2);
+  (void)stage.redis(0, "JSON.SET doc . {}");
+  (void)stage.redis(0, "PEXPIRE doc 3600000");
+  stage.settle();
+  stage.isolate(1);
+  (void)stage.redis(0, "PERSIST doc");
+  (void)stage.redis(0, "JSON.SET doc . [1]");
+  (void)stage.redis(1, "JSON.SET doc . [2]");
+  stage.heal();
+  stage.settle();
+  stage.expect_redis(1, "PEXPIRETIME doc", wire::Result(std::int64_t{-1}));
+}
+
 constexpr std::array of_evictions{
     Scenario{"bound_is_halved", "three members together evict only the excess", bound_is_halved},
     Scenario{"key_is_hot_elsewhere", "the evictor keeps a key that only another member reads",
@@ -127,6 +225,19 @@ constexpr std::array of_evictions{
              "each side of a partition keeps the bound, and so does their merge", both_sides_evict},
     Scenario{"evictor_is_frozen", "writes wait for a frozen evictor only until a member stands in",
              evictor_is_frozen},
+    Scenario{"eviction_meets_writes",
+             "an eviction also takes the writes of a member that hears of it late",
+             eviction_meets_writes},
+    Scenario{"set_meets_eviction",
+             "under a volatile policy, a SET that clears the TTL survives a concurrent eviction",
+             set_meets_eviction},
+    Scenario{"keys_expire_while_member_is_down",
+             "expired keys that wait for their delete displace no live key",
+             keys_expire_while_member_is_down},
+    Scenario{"large_key_comes_and_goes", "the delete of a large key makes room at once",
+             large_key_comes_and_goes},
+    Scenario{"root_is_set_beside_persist", "a new JSON document undoes no concurrent PERSIST",
+             root_is_set_beside_persist},
 };
 
 }  // namespace
