@@ -82,6 +82,7 @@ function(starling_find_libraries)
   _starling_import(mosquitto "libmosquitto 2.0" HEADER mosquitto.h VERSION LIBMOSQUITTO_MAJOR 2 SHARED mosquitto)
   # Shared, like GnuTLS, so that the distribution's security updates reach the programs.
   _starling_import(openssl "OpenSSL 3.0" HEADER openssl/provider.h SHARED ssl crypto)
+  _starling_import(pcre2 "PCRE2 10.42" HEADER pcre2.h ARCHIVES pcre2-8)
   _starling_import(pegtl "PEGTL 3.2" HEADER tao/pegtl.hpp)
   _starling_import(rapidcheck "RapidCheck 2020" HEADER rapidcheck.h ARCHIVES rapidcheck)
   _starling_import(rocksdb "RocksDB 7.8" HEADER rocksdb/version.h VERSION ROCKSDB_MAJOR 7 ARCHIVES rocksdb lz4 zstd

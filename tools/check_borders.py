@@ -88,7 +88,7 @@ BORDERS = [
     ("wire/resp/", ["wire/resp/"]),
     ("wire/text/", ["wire/text/"]),
     ("wire/json/", ["crdt/", "wire/json/"]),
-    ("wire/rdb/", ["wire/rdb/"]),
+    ("wire/rdb/", ["crdt/json/value.h", "wire/rdb/"]),
     ("wire/", ["crdt/", "wire/"]),
     ("server/replica/replication/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
      OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
@@ -137,7 +137,7 @@ HOMES = [
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
     ("libraft", r"raft\.h$", ["server/strong/raft_engine.cc"]),
-    ("PEGTL and Boost.Regex", r"tao/|boost/regex", ["wire/json/"]),
+    ("PEGTL and PCRE2", r"tao/|pcre2\.h$", ["wire/json/"]),
     ("libcurl", r"curl/", ["server/traces/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
     ("Lua", r"lua5\.1/|lua.*\.h(pp)?$|lauxlib\.h$", ["server/scripts/", "tests/server/scripts/"]),

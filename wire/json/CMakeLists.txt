@@ -5,4 +5,4 @@ starling_library(starling_json
     path.cc
     pattern.cc
     select.cc
-  DEPS starling_crdt lib::json lib::pegtl)
+  DEPS starling_crdt lib::json lib::pcre2 lib::pegtl)

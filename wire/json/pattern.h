@@ -1,7 +1,8 @@
-// The regular expressions of filters: Perl's syntax, on bytes.
+// The regular expressions of filters: Perl's syntax, on Unicode characters.
 #pragma once
 
 #include <memory>
+#include <string>
 #include <string_view>
 
 #include "crdt/json/reader.h"
@@ -18,7 +19,7 @@ class Pattern {
   ~Pattern();
 
   [[nodiscard]] static bool is_valid(std::string_view text);
-  [[nodiscard]] bool is_found_in(std::string_view subject) const;
+  [[nodiscard]] bool is_found_in(const std::string& subject) const;
 
  private:
   struct Compiled;

@@ -115,21 +115,33 @@ class Search {
     }
   }
 
-  // An operand that names no value or several is unequal to everything.
+  // A comparison holds if it holds for any pair of values. != is the negation of ==.
   bool compare(const Expression& comparison, const Node& current) {
-    using enum Expression::Op;
+    const bool is_negated = comparison.op == Expression::Op::not_equal;
     const std::vector<Node> left = values(comparison.operands[0], current);
     const std::vector<Node> right = values(comparison.operands[1], current);
-    if (left.size() != 1 || right.size() != 1) {
-      return comparison.op == not_equal;
+    for (const Node& a : left) {
+      for (const Node& b : right) {
+        // `values` has paid for the first pair.
+        const bool is_first = &a == left.data() && &b == right.data();
+        if (!is_first && !reader_.spend(1 + (a.text.size() + b.text.size()) / 256)) {
+          return false;
+        }
+        if (compare(is_negated ? Expression::Op::equal : comparison.op, a, b)) {
+          return !is_negated;
+        }
+      }
     }
-    if (comparison.op == matches) {
-      return matches_pattern(left[0], right[0]);
+    return is_negated;
+  }
+
+  bool compare(Expression::Op op, const Node& a, const Node& b) {
+    using enum Expression::Op;
+    if (op == matches) {
+      return matches_pattern(a, b);
     }
-    const std::partial_ordering order = order_of(left[0], right[0]);
-    switch (comparison.op) {
-      case equal:
-        return std::is_eq(order);
+    const std::partial_ordering order = order_of(a, b);
+    switch (op) {
       case less:
         return std::is_lt(order);
       case less_or_equal:
@@ -139,7 +151,7 @@ class Search {
       case greater_or_equal:
         return std::is_gteq(order);
       default:
-        return !std::is_eq(order);
+        return std::is_eq(order);
     }
   }
 
