@@ -6,7 +6,7 @@ import pathlib
 from follow_scenarios import Follower, client
 from harness import BIN, check, check_contains, check_equal, cut_off, eventually
 from servers import Redis
-from strong_scenarios import ask
+from strong_scenarios import Client, ask
 
 # Members that are not sorted, the limits of integers, and texts that look like the fields of an export.
 DOCUMENT = r'{"z":[1,2.5,null,{"b64":"x"}],"a":{"value":"\"}\n"},"min":-9223372036854775808,"max":18446744073709551615,"é":1.0}'
@@ -15,9 +15,19 @@ EDITS = ["JSON.NUMINCRBY edited $.n 2", 'JSON.ARRAPPEND edited $.list "x"', 'JSO
          "JSON.DEL edited $.old", "JSON.MSET edited $.m 1 second $ [2]", "JSON.SET edited $.list[0] 0"]
 EDITED = {"edited": '{"n":3,"list":[0,"x"],"new":true,"m":1}', "second": "[2]"}
 
+# Documents in the encoding of Redis 8.8, made with cbor2: scalars and containers, and then typed arrays of each kind.
+CBOR = {
+    "plain": ("a2617364c3a9220a61768bf6f5f418183b7fffffffffffffff1bfffffffffffffffff93c00fa47c35040fb3fb999999999999aa080",
+              r'{"s":"é\"\n","v":[null,true,false,24,-9223372036854775808,18446744073709551615,1.0,100000.5,0.1,{},[]]}'),
+    "unsigned": ("84d8404201ffd84542ffffd84644ffffffffd84748ffffffffffffffff", "[[1,255],[65535],[4294967295],[18446744073709551615]]"),
+    "signed": ("84d848428001d84d42d4fed84e4400000080d84f480000000000000080", "[[-128,1],[-300],[-2147483648],[-9223372036854775808]]"),
+    "floats": ("84d8544400be0100da00010000428047d85544cdcccc3dd856489a9999999999b93f",
+               "[[-1.5,5.960464477539063e-8],[65536.0],[0.10000000149011612],[0.1]]"),
+}
 
-def redis_with_json(*flags):
-    return Redis("--loadmodule", str(BIN / "json_module.so"), "--repl-diskless-sync-delay", "0", *flags)
+
+def redis_with_json(*flags, encoding=3):
+    return Redis("--loadmodule", str(BIN / "json_module.so"), str(encoding), "--repl-diskless-sync-delay", "0", *flags)
 
 
 def fill(server):
@@ -114,6 +124,33 @@ def scenario_move_from_redis(lab):
         a.ok("import", folder / "appendonlydir", "--strict")
         client(a.doors["resp"]).restore("payload", 0, there.dump("object"))
         check_documents(a, "the append-only file", {**more, "payload": DOCUMENT})
+
+
+def scenario_move_from_redis_8_8(lab):
+    """documents that Redis 8.8 saves as CBOR arrive from a dump, RESTORE and --follow, and invalid ones are named"""
+    a = lab.node("a")
+    expected = {key: text for key, (_, text) in CBOR.items()}
+    with redis_with_json(encoding=4) as redis:
+        there, here, dump = client(redis.address), client(a.doors["resp"]), pathlib.Path(redis.directory) / "dump.rdb"
+        for key, (cbor, _) in CBOR.items():
+            there.execute_command("JSON.SET", key, "$", bytes.fromhex(cbor))
+            here.restore(key, 0, there.dump(key))
+        check_equal({key: a.ok("json-get", key) for key in CBOR}, expected, "the documents after RESTORE")
+        ask(a, "FLUSHALL")
+        follower = Follower(lab, a, redis.address, "--strict")
+        follower.await_line("caught up")
+        there.execute_command("JSON.NUMINCRBY", "unsigned", "$[0][1]", 1)
+        eventually(lambda: ask(a, "JSON.GET unsigned [0]") == b"[1,256]", "a later edit arrives")
+        follower.finish()
+        ask(a, "FLUSHALL")
+        invalid = {"short": b"\x82\x01", "trailing": b"\x01\x01", "deep": b"\x81" * 100_000, "tag": b"\xc1\x40", "name": b"\xa1\x01\x01",
+                   "odd": b"\xd8\x45\x41\x00", "endless": b"\x9b" + b"\xff" * 8, "indefinite": b"\x9f\xff", "empty": b""}
+        for key, cbor in invalid.items():
+            there.execute_command("JSON.SET", key, "$", cbor)
+            check_contains(str(Client(a).ask(b"RESTORE", key.encode(), b"0", there.dump(key))), "CBOR is invalid", f"RESTORE of {key}")
+        there.save()
+        check_contains(a.kvctl("import", dump, "-o", "json").stdout, "CBOR is invalid", "the report")
+        check_equal({key.decode(): a.ok("json-get", key.decode()) for key in here.keys()}, expected, "the documents after the import")
 
 
 def scenario_move_to_redis(lab):

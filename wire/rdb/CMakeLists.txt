@@ -3,7 +3,9 @@ starling_library(starling_rdb
   SOURCES
     hash_template.cc
     input.cc
+    json_cbor.cc
     packed_values.cc
     payload.cc
     stream_value.cc
-    value.cc)
+    value.cc
+  DEPS starling_crdt)

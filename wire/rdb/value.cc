@@ -9,6 +9,7 @@
 #include <string_view>
 #include <utility>
 
+#include "wire/rdb/json_cbor.h"
 #include "wire/rdb/packed_values.h"
 #include "wire/rdb/value_types.h"
 
@@ -145,8 +146,8 @@ bool ValueReader::read(std::uint8_t type, const Part& head, bool wanted) {
   return passed_;
 }
 
-// In versions 2 and 3 of its encoding, a JSON document begins with its text. Version 0, of
-// RedisJSON 1, is a tree.
+// In versions 2 and 3 of its encoding, a JSON document begins with its text, and in version 4 with
+// its CBOR. Version 0, of RedisJSON 1, is a tree.
 void ValueReader::module_value() {
   constexpr std::uint64_t kind_of_strings = 5;
   const std::uint64_t id = in_.length();
@@ -154,13 +155,15 @@ void ValueReader::module_value() {
   const std::uint64_t version = id & 0x3FF;
   if (name != json_type_name) {
     leave_out("value of the module " + name);
-  } else if (version != 2 && version != 3) {
+  } else if (version < 2 || version > 4) {
     leave_out("JSON document in version " + std::to_string(version) + " of its encoding");
   } else if (in_.length() != kind_of_strings) {
     in_.fail("a JSON document does not begin with its text");
-  } else {
+  } else if (auto text = version == 4 ? json_text_of_cbor(in_.string()) : in_.string()) {
     begin(Type::json);
-    add(in_.string());
+    add(std::move(*text));
+  } else if (in_.good()) {
+    leave_out("JSON document whose CBOR is invalid, too deep or too large");
   }
   skip_module_values();
   pass_on();

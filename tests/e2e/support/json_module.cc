@@ -1,6 +1,7 @@
 // A stand-in for RedisJSON, which no distribution has. It lets a real Redis write documents into
 // dumps, append-only files and the stream of a replica. It stores the text of `JSON.SET key $`, and
-// passes all other writes on without running them.
+// passes all other writes on without running them. The argument of the module is the version of its
+// encoding, by default 3. For version 4, pass CBOR to `JSON.SET` in place of the text.
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -70,11 +71,13 @@ struct TypeMethods {
 }  // namespace
 
 // NOLINTNEXTLINE(readability-identifier-naming): Redis looks for this name
-extern "C" [[gnu::visibility("default")]] int RedisModule_OnLoad(void* context) {
+extern "C" [[gnu::visibility("default")]] int RedisModule_OnLoad(void* context, void** arguments,
+                                                                 int count) {
   find_function = *static_cast<decltype(find_function)*>(context);
   call_redis<void>("SetModuleAttribs", context, "ReJSON", 1, 1);
   TypeMethods methods;
-  document_type = call_redis<void*>("CreateDataType", context, "ReJSON-RL", 3, &methods);
+  const int version = count > 0 ? std::stoi(text_of(arguments[0])) : 3;
+  document_type = call_redis<void*>("CreateDataType", context, "ReJSON-RL", version, &methods);
   call_redis("CreateCommand", context, "json.set", set_document, "write", 1, 1, 1);
   call_redis("CreateCommand", context, "json.get", get_document, "readonly", 1, 1, 1);
   for (const char* name :
