@@ -64,6 +64,14 @@ std::string own_name(std::string prefix, const Origin& origin) {
   return prefix;
 }
 
+std::string own_sum_name(std::string prefix, const Origin& origin, std::uint8_t slot) {
+  if (slot > 0) {
+    put_be(prefix, ~Id{0});
+    put_u8(prefix, slot);
+  }
+  return own_name(std::move(prefix), origin);
+}
+
 std::string encode(const Stored& stored) {
   std::string payload;
   put_varint(payload, stored.rank.time);
@@ -97,9 +105,11 @@ Stored decode_stored(std::string_view payload) {
 }
 
 Sum Sum::of(Number number) {
-  const auto* const integer = std::get_if<std::int64_t>(&number);
-  return integer != nullptr ? Sum{Total::of(*integer)}
-                            : Sum{Total::of_real(as_double(number)), true};
+  if (const auto* const integer = std::get_if<std::int64_t>(&number)) {
+    return {Total::of(*integer)};
+  }
+  const auto* const large = std::get_if<std::uint64_t>(&number);
+  return {Total::of_real(as_double(number)), large == nullptr, large != nullptr ? *large : 0};
 }
 
 Sum Sum::decode(std::string_view payload) {
@@ -118,13 +128,15 @@ std::string Sum::encode() const {
 }
 
 Number Sum::number() const {
-  return is_real ? Number(exact_value(total).hi) : Number(saturate(total.units));
+  return is_real ? Number(exact_value(total).hi)
+                 : saturated_number(wrapping_add(total.units, large));
 }
 
 Sum Sum::distance_to(Number number) const {
-  const Sum goal = of(number);
-  return goal.is_real ? Sum{Total::of_real(goal.total.real - exact_value(total)), true}
-                      : Sum{goal.total - total};
+  if (const auto integer = integer_of(number)) {
+    return {Total{wrapping_sub(*integer, wrapping_add(total.units, large)), {}}};
+  }
+  return {Total::of_real(DoubleDouble{as_double(number), 0} - exact_value(total)), true};
 }
 
 void CopiedCells::put(std::string_view name, DottedCell cell) {

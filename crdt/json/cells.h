@@ -60,6 +60,10 @@ struct SumOwner {
 [[nodiscard]] SumOwner owner_of_sum(std::string_view name);
 // The name of the cell with this prefix that only `origin` writes.
 [[nodiscard]] std::string own_name(std::string prefix, const Origin& origin);
+// The names of the cells in which `origin` may keep increments of one number. Nearly all numbers
+// need only slot 0. Each further slot is added after all lower slots of all origins, when their
+// large values have cancelled out, so it keeps digits that these would round away.
+[[nodiscard]] std::string own_sum_name(std::string prefix, const Origin& origin, std::uint8_t slot);
 
 // Members are sorted by rank, and then by name. Those that came with their object have the time 0.
 struct Rank {
@@ -81,6 +85,9 @@ struct Stored {
 struct Sum {
   Total total;
   bool is_real = false;
+  // A written number above the range of int64. `total.real` has it rounded, which is the base of
+  // increments that are floats.
+  std::uint64_t large = 0;
 
   [[nodiscard]] static Sum of(Number number);
   [[nodiscard]] static Sum decode(std::string_view payload);
@@ -89,7 +96,7 @@ struct Sum {
   // The increment that turns this sum into `number`.
   [[nodiscard]] Sum distance_to(Number number) const;
   friend Sum operator+(const Sum& a, const Sum& b) {
-    return {a.total + b.total, a.is_real || b.is_real};
+    return {a.total + b.total, a.is_real || b.is_real, a.large + b.large};
   }
 };
 

@@ -1,6 +1,8 @@
 #include "crdt/json/editor.h"
 
 #include <algorithm>
+#include <map>
+#include <numeric>
 #include <utility>
 
 #include "crdt/list.h"
@@ -71,7 +73,8 @@ std::string message(EditError error) {
              std::to_string(max_depth);
     case EditError::too_large:
       return "the document would exceed the size limit of " + std::to_string(max_size >> 20) +
-             " MiB; split it into several keys";
+             " MiB, in which each value counts as its text plus 45 to 80 bytes, and an object or "
+             "array about twice that; split it into several keys";
     case EditError::too_much_work:
       return "the path exceeds the work limit of " + std::to_string(max_steps) +
              " steps; name the values more exactly";
@@ -210,21 +213,32 @@ void Editor::add_up_to(const Node& number, Number result) {
   if (winner == nullptr || is_gone(number)) {
     return;
   }
-  const Payload written = winner->bytes;
-  const Sum sum = reader_.sum_of(number.cell, decode_stored(written));
-  const Sum increment = sum.distance_to(result);
-  std::string name = own_name(sums_of(number.cell, number.id),
-                              mutant("json_sum_shared") ? Origin() : first_.origin);
-  const Sibling* const part = reader_.cells().read(name).winner();
-  const Sum before = part == nullptr ? Sum() : Sum::decode(part->bytes);
-  const Sum after = before + increment;
-  // Numbers of very different magnitudes may have no sum that gives the result.
-  if (Sum{sum.total - before.total + after.total, sum.is_real || after.is_real}.number() !=
-      result) {
-    replace(number, {json::text_of(result)});
-    return;
+  const Sum written = Sum::of(number_of(decode_stored(winner->bytes).text));
+  const std::string prefix = sums_of(number.cell, number.id);
+  std::map<std::string, Sum> parts;
+  reader_.cells().walk(prefix, [&](std::string_view name, const DottedCell& part) {
+    parts.emplace(name, Sum::decode(part.winner()->bytes));
+    return reader_.spend(1);
+  });
+  const auto sum = [&] {  // in the order in which a reader adds them
+    return std::accumulate(
+        parts.begin(), parts.end(), written,
+        [](const Sum& so_far, const auto& part) { return so_far + part.second; });
+  };
+  const Sum increment = sum().distance_to(result);
+  constexpr std::uint8_t slots = 64;
+  for (std::uint8_t slot = 0; slot < slots; ++slot) {
+    std::string name =
+        own_sum_name(prefix, mutant("json_sum_shared") ? Origin() : first_.origin, slot);
+    Sum& part = parts[name];
+    const Sum before = std::exchange(part, part + increment);
+    if (sum().number() == result) {
+      add({std::move(name), part.encode()});
+      return;
+    }
+    part = before;
   }
-  add({std::move(name), after.encode()});
+  replace(number, {json::text_of(result)});  // the sum has overflowed the range of a double
 }
 
 void Editor::merge(const Node& node, const Value& patch) {

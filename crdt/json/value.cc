@@ -107,11 +107,30 @@ std::string unquote(std::string_view text) {
   return text.size() < 2 ? std::string() : unescape(text.substr(1, text.size() - 2));
 }
 
+Number saturated_number(Int128 integer) {
+  return integer > INT64_MAX
+             ? Number(static_cast<std::uint64_t>(std::min<Int128>(integer, UINT64_MAX)))
+             : Number(saturate(integer));
+}
+
+std::optional<Int128> integer_of(Number number) {
+  if (const auto* const large = std::get_if<std::uint64_t>(&number)) {
+    return *large;
+  }
+  const auto* const integer = std::get_if<std::int64_t>(&number);
+  return integer != nullptr ? std::optional<Int128>(*integer) : std::nullopt;
+}
+
 Number number_of(std::string_view text) {
   std::int64_t integer = 0;
   if (const auto read = std::from_chars(text.begin(), text.end(), integer);
       read.ec == std::errc() && read.ptr == text.end()) {
     return integer;
+  }
+  std::uint64_t large = 0;
+  if (const auto read = std::from_chars(text.begin(), text.end(), large);
+      read.ec == std::errc() && read.ptr == text.end()) {
+    return large;
   }
   double real = 0;
   std::from_chars(text.begin(), text.end(), real);
@@ -125,6 +144,9 @@ double as_double(Number number) {
 std::string text_of(Number number) {
   if (const auto* const integer = std::get_if<std::int64_t>(&number)) {
     return std::to_string(*integer);
+  }
+  if (const auto* const large = std::get_if<std::uint64_t>(&number)) {
+    return std::to_string(*large);
   }
   const double real = std::get<double>(number);
   const bool is_plain = real == 0 || (std::fabs(real) >= 1e-5 && std::fabs(real) < 1e16);

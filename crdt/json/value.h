@@ -11,6 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include "crdt/total.h"
+
 namespace starling::json {
 
 // The most objects and arrays that may enclose each other.
@@ -46,8 +48,12 @@ struct Value {
 // The characters of the JSON text of a string.
 [[nodiscard]] std::string unquote(std::string_view text);
 
-// An integer above the range of int64 is stored exactly, but calculates as a double.
-using Number = std::variant<std::int64_t, double>;
+// Only an integer above the range of int64 is a uint64.
+using Number = std::variant<std::int64_t, double, std::uint64_t>;
+// Beyond the ranges of int64 and uint64 it returns the limit.
+[[nodiscard]] Number saturated_number(Int128 integer);
+// nullopt for a double.
+[[nodiscard]] std::optional<Int128> integer_of(Number number);
 [[nodiscard]] Number number_of(std::string_view text);
 [[nodiscard]] double as_double(Number number);
 // A double has the fewest digits that identify it, and a point or an exponent: 5.0, 1.5e300.

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <expected>
 #include <functional>
+#include <map>
 #include <numeric>
 #include <optional>
 #include <set>
@@ -184,7 +185,16 @@ std::optional<MatchReplies> edit_matches(const Call& call, const json::Path& pat
   const std::vector<json::Node> matches = document.select(path);
   json::Editor editor = document.editor();
   MatchReplies replies(matches.size());
+  std::map<std::string_view, std::size_t> first_matches;  // a path may name a value twice
   for (const std::size_t i : outer_first(matches)) {
+    if (const auto [first, is_new] = first_matches.emplace(matches[i].cell.view(), i); !is_new) {
+      replies[i] = replies[first->second];
+      const auto* const text = replies[i] ? std::get_if<std::string>(&*replies[i]) : nullptr;
+      if (text != nullptr && !call.tx->charge(text->size())) {
+        return std::nullopt;
+      }
+      continue;
+    }
     auto reply = edit({document.reader(), editor, matches[i]});
     if (!reply) {
       if (document.is_complete()) {
@@ -240,19 +250,20 @@ void edit_kind(const Call& call, const std::optional<json::Path>& path, json::Ki
   }
 }
 
-// Answers the number of matches for which `edit` returns true.
-void count_edits(const Call& call, const json::Path& path,
-                 const std::function<bool(MatchEdit)>& edit) {
-  std::int64_t count = 0;
-  const auto edit_and_count = [&](MatchEdit match) {
-    count += edit(match) ? 1 : 0;
-    return std::nullopt;
-  };
-  if (edit_matches(call, path, edit_and_count)) {
-    call.reply.integer(count);
+// The number of members or elements of the root if the matches include them all; otherwise 0.
+std::size_t count_if_whole_root(json::Reader& reader, const std::vector<json::Node>& matches) {
+  std::set<std::string_view> children;
+  for (const json::Node& match : matches) {
+    if (match.depth == 1) {
+      children.insert(match.step());
+    }
   }
+  const auto root = children.empty() ? std::nullopt : reader.root();
+  const bool is_whole = root && reader.step_at(*root, children.size()).empty();
+  return is_whole && !reader.is_exhausted() ? children.size() : 0;
 }
 
+// As in Redis, a delete that empties the root deletes the key.
 void json_del(Call& call) {
   const auto path = path_argument(call, 2);
   auto object = path ? json_object(call, 1) : std::nullopt;
@@ -261,13 +272,23 @@ void json_del(Call& call) {
   }
   if (!object->exists()) {
     call.reply.integer(0);
-  } else if (path->is_root()) {
-    object->erase();
-    call.reply.integer(1);
-  } else {
-    object.reset();
-    count_edits(call, *path, [](MatchEdit match) { return match.editor.remove(match.node); });
+    return;
   }
+  JsonDocument document(call, *object);
+  const auto matches = path->is_root() ? std::vector<json::Node>() : document.select(*path);
+  if (const std::size_t all = path->is_root() ? 1 : count_if_whole_root(document.reader(), matches);
+      all > 0) {
+    object->erase();
+    call.reply.integer(static_cast<std::int64_t>(all));
+    return;
+  }
+  json::Editor editor = document.editor();
+  std::int64_t count = 0;
+  for (const std::size_t i : outer_first(matches)) {
+    count += editor.remove(matches[i]) ? 1 : 0;
+  }
+  const auto done = written(write_edits(*object, editor));
+  done ? call.reply.integer(count) : call.reply.error("ERR " + done.error());
 }
 
 // A container stays the same one, so concurrent inserts are kept.
@@ -288,8 +309,14 @@ bool clear_json(MatchEdit match) {
 }
 
 void json_clear(Call& call) {
-  if (const auto path = path_argument(call, 2)) {
-    count_edits(call, *path, clear_json);
+  std::int64_t count = 0;
+  const auto clear_and_count = [&](MatchEdit match) {
+    count += clear_json(match) ? 1 : 0;
+    return std::nullopt;
+  };
+  if (const auto path = path_argument(call, 2);
+      path && edit_matches(call, *path, clear_and_count)) {
+    call.reply.integer(count);
   }
 }
 
@@ -337,16 +364,16 @@ void json_strappend(Call& call) {
 
 enum class Arithmetic : std::uint8_t { add, multiply, power };
 
-// nullopt if the result does not fit.
-std::optional<std::int64_t> calculate_integers(Arithmetic op, std::int64_t a, std::int64_t b) {
-  std::int64_t result = 1;
+// nullopt if the result does not fit into 128 bits, or is no integer.
+std::optional<Int128> calculate_integers(Arithmetic op, Int128 a, Int128 b) {
+  Int128 result = 1;
   if (op != Arithmetic::power) {
     const bool overflows = op == Arithmetic::add ? __builtin_add_overflow(a, b, &result)
                                                  : __builtin_mul_overflow(a, b, &result);
     return overflows ? std::nullopt : std::optional(result);
   }
-  // Beyond 64 only the parity of the exponent matters: all bases but 0, 1 and -1 overflow.
-  for (std::int64_t i = std::min(b, 64 + b % 2); i > 0; --i) {
+  // Beyond 64 only the parity of the exponent matters: all bases but 0, 1 and -1 exceed 64 bits.
+  for (Int128 i = std::min<Int128>(b, 64 + b % 2); i > 0; --i) {
     if (__builtin_mul_overflow(result, a, &result)) {
       return std::nullopt;
     }
@@ -354,10 +381,18 @@ std::optional<std::int64_t> calculate_integers(Arithmetic op, std::int64_t a, st
   return b < 0 ? std::nullopt : std::optional(result);
 }
 
+// As in Redis, an overflow of two signed integers is an error, and other overflows give a float.
 Edited<json::Number> calculate(Arithmetic op, json::Number a, json::Number b) {
-  if (std::holds_alternative<std::int64_t>(a) && std::holds_alternative<std::int64_t>(b)) {
-    const auto result = calculate_integers(op, std::get<0>(a), std::get<0>(b));
-    return result ? Edited<json::Number>(*result) : std::unexpected("numeric overflow");
+  if (const auto i = json::integer_of(a), j = json::integer_of(b); i && j) {
+    const bool are_signed = *i <= INT64_MAX && *j <= INT64_MAX;
+    const Int128 max = are_signed ? Int128{INT64_MAX} : Int128{UINT64_MAX};
+    if (const auto result = calculate_integers(op, *i, *j);
+        result && *result >= INT64_MIN && *result <= max) {
+      return json::saturated_number(*result);
+    }
+    if (are_signed) {
+      return std::unexpected("numeric overflow");
+    }
   }
   const double x = json::as_double(a);
   const double y = json::as_double(b);

@@ -70,6 +70,67 @@ TEST_CASE("paths select as in Redis") {
         R"('[|>{|>>"n":_"bob",|>>"p":_3,|>>"t":_[|>>>1|>>]|>}|]')");
 }
 
+TEST_CASE("a comparison holds if it holds for any match, and != if == does not") {
+  TestServer redis;
+  redis.ask(R"(JSON.SET d $ [{"id":1,"t":["keep","old"]},{"id":2,"t":["keep"]},{"id":3,"t":[]}])");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@.t[*]=="keep")].id)") == "'[1,2]'");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@.t[*]!="keep")].id)") == "'[3]'");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@.t[*]=~"^o")].id)") == "'[1]'");
+  CHECK(redis.ask("JSON.GET d $[?(@.id>$[*].id)].id") == "'[2,3]'");
+}
+
+TEST_CASE("regular expressions match characters") {
+  TestServer redis;
+  redis.ask(R"(JSON.SET d $ ["Zoë","Émile","北京","мир"])");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~"[а-я]")])") == R"('["мир"]')");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~"^Zo.$")])") == R"('["Zoë"]')");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~"(?i)^é")])") == R"('["Émile"]')");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~"^\w{2}$")])") == R"('["北京"]')");
+}
+
+TEST_CASE("a search for a word in a long text is within the work limit") {
+  TestServer redis;
+  redis.ask({"JSON.SET", "d", "$", "[\"" + std::string(100'000, 'd') + "\"]"});
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~".*word.*")])") == "'[]'");
+  CHECK(redis.ask(R"(JSON.GET d $[?(@=~"d{50000}[xy]")])").contains("work limit"));
+}
+
+TEST_CASE("unsigned integers of 64 bits compare and add exactly") {
+  TestServer redis;
+  redis.ask("JSON.SET d $ [12345678901234567890,12345678901234567891,1]");
+  CHECK(redis.ask("JSON.DEL d $[?(@==12345678901234567890)]") == "1");
+  CHECK(redis.ask("JSON.NUMINCRBY d [0] 1") == "'12345678901234567892'");
+  CHECK(redis.ask("JSON.NUMINCRBY d [1] 9223372036854775808") == "'9223372036854775809'");
+  CHECK(redis.ask("JSON.GET d") == "'[12345678901234567892,9223372036854775809]'");
+  CHECK(redis.ask("JSON.NUMINCRBY d [0] -9000000000000000000") == "'3345678901234567892'");
+  CHECK(redis.ask("JSON.NUMMULTBY d [1] 2") == "'1.8446744073709552e19'");
+  redis.ask("JSON.NUMINCRBY d [0] 0.5");
+  CHECK(redis.ask("JSON.GET d") == "'[3.3456789012345677e18,1.8446744073709552e19]'");
+}
+
+TEST_CASE("a delete that empties the root deletes the key") {
+  TestServer redis;
+  redis.ask(R"(JSON.SET d $ {"":1,"a":{"b":1},"c":2})");
+  CHECK(redis.ask("JSON.DEL d $.a.b") == "1");
+  CHECK(redis.ask("JSON.DEL d $['a','a','c']") == "2");
+  CHECK(redis.ask("JSON.GET d") == R"('{"":1}')");
+  CHECK(redis.ask("JSON.DEL d $..*") == "1");
+  CHECK(redis.ask("JSON.SET d $ [[1],2] NX") == "OK");
+  CHECK(redis.ask("JSON.DEL d $..*") == "2");
+  CHECK(redis.ask("JSON.SET d $ [1] NX") == "OK");
+  CHECK(redis.ask("JSON.CLEAR d") == "1");
+  CHECK(redis.ask("JSON.DEL d $[*]") == "0");
+  CHECK(redis.ask("JSON.GET d") == "'[]'");
+}
+
+TEST_CASE("a value that a path names twice is edited once") {
+  TestServer redis;
+  redis.ask("JSON.SET d $ [[],1]");
+  CHECK(redis.ask("JSON.ARRAPPEND d $[0,0] 7") == "[1, 1]");
+  CHECK(redis.ask("JSON.NUMINCRBY d $[1,1] 1") == "'[2,2]'");
+  CHECK(redis.ask("JSON.GET d") == "'[[7],2]'");
+}
+
 TEST_CASE("invalid JSON and invalid paths are refused with their position") {
   TestServer redis;
   for (const auto& [text, error] : std::initializer_list<std::pair<std::string, std::string>>{
@@ -202,7 +263,7 @@ TEST_CASE("a write beyond a limit is refused, and writes nothing") {
   CHECK(redis.ask("JSON.GET d") == "'" + nested_arrays(128) + "'");
 
   redis.ask({"JSON.SET", "s", "$", "[\"" + std::string(5000, 'a') + "\"]"});
-  CHECK(redis.ask(R"(JSON.GET s $[?(@=~"(a*)*\1b")])").contains("work limit"));
+  CHECK(redis.ask(R"(JSON.GET s $[?(@=~"(a*)*\1[bc]")])").contains("work limit"));
 }
 
 TEST_CASE("edits cannot grow a document beyond its size limit") {
