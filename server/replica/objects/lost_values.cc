@@ -12,6 +12,7 @@
 #include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
 #include "server/replica/objects/remove_wins.h"
+#include "wire/json/parse.h"
 
 namespace starling::replica {
 namespace {
@@ -51,6 +52,45 @@ void find_overwritten(const Object& object, std::vector<LostValue>& found) {
     index += cell.empty() ? 0U : 1U;
     return MemTable::Walk::on;
   });
+}
+
+// Finds whole documents only. The values inside a document are in the conflict journal.
+void find_overwritten_documents(const Object& object, std::vector<LostValue>& found) {
+  JsonCells cells(object);
+  const DottedCell roots = cells.read({});
+  if (object.stored_type() != ObjectType::json || roots.siblings().size() < 2) {
+    return;
+  }
+  json::Reader reader(cells, SIZE_MAX);
+  const std::string won = json::document_text(cells);
+  for (const Sibling& root : roots.siblings()) {
+    if (&root != roots.winner() && reader.text_of(reader.node_of({}, root, 0)) != won) {
+      found.push_back({ConflictKind::overwritten, ObjectType::json, root.dot, json::cell_name({})});
+    }
+  }
+}
+
+std::string text_of_lost_document(const Object& object, const LostValue& lost) {
+  JsonCells cells(object);
+  const DottedCell roots = cells.read({});
+  const auto& siblings = roots.siblings();
+  const auto root = std::ranges::find(siblings, lost.dot, &Sibling::dot);
+  json::Reader reader(cells, SIZE_MAX);
+  return root == siblings.end() ? std::string() : reader.text_of(reader.node_of({}, *root, 0));
+}
+
+void promote_document(Object& object, const LostValue& lost) {
+  Transaction& tx = object.transaction();
+  const auto value = json::parse(text_of_lost_document(object, lost),
+                                 [&](std::size_t bytes) { return tx.charge(bytes); });
+  if (tx.error()) {
+    return;
+  }
+  if (!value) {
+    tx.fail({StoreError::Code::refused, value.error()});
+  } else if (const auto set = set_document(object, *value, JsonWrite::set); !set) {
+    tx.fail({StoreError::Code::refused, json::message(set.error())});
+  }
 }
 
 // The names of the visible cells for which `is_wanted` is true.
@@ -211,6 +251,7 @@ std::vector<LostValue> find_lost_values(const Object& object) {
     return found;
   }
   find_overwritten(object, found);
+  find_overwritten_documents(object, found);
   find_hidden_increments(object, found);
   for (const Creation& creation : object.types()) {
     if (creation.type != object.stored_type()) {
@@ -224,6 +265,9 @@ std::vector<std::string> read_lost_value(Object& object, const LostValue& lost) 
   if (lost.kind == ConflictKind::hidden_type) {
     return read_hidden_type(object, lost.type);
   }
+  if (lost.type == ObjectType::json) {
+    return {text_of_lost_document(object, lost)};
+  }
   const std::string payload = payload_of(object, lost);
   return {lost.type == ObjectType::sorted_set ? format_score(decode_score(payload).value)
                                               : payload};
@@ -233,6 +277,10 @@ void promote(Object& object, const LostValue& lost) {
   object.create(object.stored_type());  // removes a deadline that the key has outlived
   if (lost.kind == ConflictKind::hidden_type) {
     remove_other_types(object, lost.type);
+    return;
+  }
+  if (lost.type == ObjectType::json) {
+    promote_document(object, lost);
     return;
   }
   const std::string payload = payload_of(object, lost);
