@@ -196,7 +196,7 @@ Value Reader::value_of(const Node& node) {
   return value;
 }
 
-std::string Reader::path_of(std::string_view cell) {
+std::string Reader::path_of(std::string_view cell, ArraySteps& arrays) {
   std::string path;
   std::string name(cell);
   for (std::size_t depth = 0; !name.empty() && depth < max_depth; ++depth) {
@@ -208,12 +208,16 @@ std::string Reader::path_of(std::string_view cell) {
       return stored.id == container && stored.text == "[";
     };
     if (std::ranges::any_of(cells_.read(parent).siblings(), is_this_array)) {
-      std::size_t index = 0;
-      cells_.walk(name_in(container, Section::child),
-                  [&](std::string_view other, const DottedCell&) {
-                    index += other < name ? 1U : 0U;
-                    return other < name;
-                  });
+      std::vector<std::string>& steps = arrays[container];
+      if (steps.empty()) {
+        cells_.walk(name_in(container, Section::child),
+                    [&](std::string_view element, const DottedCell&) {
+                      steps.emplace_back(step_of(element));
+                      return true;
+                    });
+      }
+      const auto index =
+          std::ranges::lower_bound(steps, step_of(name), std::less<>()) - steps.begin();
       path.insert(0, "[" + std::to_string(index) + "]");
     } else {
       path.insert(0, member_segment(step_of(name)));

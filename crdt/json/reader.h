@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,6 +30,9 @@ struct Node {
 
   [[nodiscard]] std::string_view step() const { return step_of(cell); }
 };
+
+// For each array, the steps of its elements in their order.
+using ArraySteps = std::map<Id, std::vector<std::string>>;
 
 // Of the concurrent values in a cell it shows the latest. After its last step it finds nothing any
 // more, so the caller checks `is_exhausted` once, at the end. Keeps a reference to the cells.
@@ -59,8 +63,9 @@ class Reader {
   // Incomplete if the cells refuse the charge for it.
   [[nodiscard]] std::string text_of(const Node& node);
   [[nodiscard]] Value value_of(const Node& node);
-  // The path of a cell, such as $.users[3].name.
-  [[nodiscard]] std::string path_of(std::string_view cell);
+  // The path of a cell, such as $.users[3].name. Adds the arrays on the path to `arrays`, so that
+  // the next path need not walk them again.
+  [[nodiscard]] std::string path_of(std::string_view cell, ArraySteps& arrays);
 
  private:
   [[nodiscard]] std::optional<Node> at(std::string_view cell, std::size_t depth);

@@ -88,6 +88,107 @@ def scenario_a_conflict_is_explained(lab):
     check_contains(b.kvctl("why", "d", "$[").stderr, "position 3", "an invalid path")
 
 
+def scenario_tiny_increments_of_a_huge_number_add_up(lab):
+    """after a number has fallen from 1e18 to 0, an increment by 0.1 is exact and keeps a concurrent one"""
+    a, b = lab.cluster("a", "b")
+    Client(a).pipeline("JSON.SET d $ 1e18", "JSON.NUMINCRBY d $ -1e18", "WAIT 1 0")
+    Client(b).pipeline("JSON.NUMINCRBY d $ 100", "WAIT 1 0")
+    with cut_off(b):
+        ask(b, "JSON.NUMINCRBY d $ 5000")
+        check_equal(Client(a).pipeline("JSON.NUMINCRBY d $ -100", "JSON.NUMINCRBY d $ 0.1", "JSON.GET d")[-1], b"0.1", "the number at a")
+    a.wait_converged()
+    check_equal([document(node, "d") for node in (a, b)], [5000.1, 5000.1], "the sum")
+
+
+def scenario_a_lost_document_is_recovered(lab):
+    """kvctl lost prints the whole document that lost, and promote brings it back with the TTL"""
+    a, b = lab.cluster("a", "b")
+    lost = {"items": [{"id": i} for i in range(100)]}
+    with cut_off(b):
+        for node, value in ((a, lost), (b, {"other": [1]})):
+            put(node, "same", lost)
+            put(node, "d", value)
+            Client(node).pipeline("EXPIRE d 1000", "WAITAOF 1 0 0")
+    a.wait_converged()
+    check_equal(json.loads(b.ok("lost", "d").splitlines()[1]), lost, "the document that lost")
+    check_equal(ask(b, "CRDT.LOST same"), [], "the losers among equal documents")
+    b.ok("promote", "d")
+    a.wait_converged()
+    for node in (a, b):
+        check_equal((document(node, "d"), ask(node, "CRDT.LOST d"), ask(node, "TTL d") > 0), (lost, [], True), f"the key at {node.name}")
+
+
+def cells_visited(node):
+    for _ in range(2):  # the metrics are a copy, and the first new one may have been taken earlier
+        commands = node.metrics()["starling_commands_total"]
+        ask(node, "EXISTS none")
+        eventually(lambda seen=commands: node.metrics()["starling_commands_total"] > seen, "the metrics are up to date")
+    return node.metrics()["starling_cells_visited_total"]
+
+
+def concurrent_writes(size):
+    """For each case: the command that creates the key, the commands at a, and the later ones at b."""
+    def create(value):
+        return f"JSON.SET k $ '{json.dumps({'v': value, 'n': 0})}'"
+
+    numbers, other = list(range(size)), ["JSON.NUMINCRBY k $.n 1"]
+    elements = " ".join(map(str, numbers))
+    return {
+        "a replaced array": (create(numbers), ["JSON.SET k $.v []"], other),
+        "deleted objects": (create({f"m{i}": {"x": i} for i in numbers}), ["JSON.DEL k $.v"], other),
+        "a cleared array": (create(numbers), ["JSON.CLEAR k $.v"], other),
+        "edits in a deleted array": (create(numbers), ["JSON.DEL k $.v"], ["JSON.SET k $.v[*] 1"]),
+        "conflicts in all elements": (create(numbers), ["JSON.SET k $.v[*] 1"], ["JSON.SET k $.v[*] 2"]),
+        "many writes against an array": (create(0), [f"JSON.SET k $.v {i}" for i in range(size // 20)], [f"JSON.SET k $.v '{numbers}'"]),
+        "the first SETBIT": (f"SET k {'x' * 128 * size}", ["SETBIT k 0 1"], ["BITFIELD k INCRBY u8 8 1"]),
+        "a set against a hash": (f"SADD k {elements}", [f"SREM k {elements}", "SADD k new"], ["DEL k", f"HSET k {elements} {elements}"]),
+    }
+
+
+def scenario_concurrent_entries_take_linear_work(lab):
+    """both nodes merge concurrent writes of large values with a few visited cells for each element"""
+    nodes = a, b = lab.cluster("a", "b")
+    size, counts = 2000, []
+    for name, (create, at_a, at_b) in concurrent_writes(size).items():
+        Client(a).pipeline("DEL k", create)
+        a.wait_converged()
+        for node in nodes:
+            ask(node, "SAVE")  # a removed cell stays in memory only if it has a row on disk
+        with cut_off(b):
+            for node, lines in ((a, at_a), (b, at_b)):
+                errors = [reply for reply in Client(node).pipeline(*lines, "WAITAOF 1 0 0") if isinstance(reply, str)]
+                check_equal(errors, [], f"the errors of {name}")
+            before = [cells_visited(node) for node in nodes]
+        a.wait_converged()
+        counts.append(max(cells_visited(node) - count for node, count in zip(nodes, before)) / size)
+        check(0 < counts[-1] < 25, f"{name}: {counts[-1]} cells for each element")
+    return " ".join(f"{count:.1f}" for count in counts)
+
+
+def scenario_edits_skip_deleted_arrays(lab):
+    """an edit of each element does not pass the cells of a deleted array again for each one"""
+    a = lab.node("a")
+    put(a, "d", [list(range(500))] * 20)
+    Client(a).pipeline("SAVE", "JSON.DEL d $[::2]")
+    before = cells_visited(a)
+    put(a, "d", 1, "$[*][*]")
+    visited = cells_visited(a) - before
+    check(5000 <= visited < 100_000, f"{visited} cells for 5000 elements")
+
+
+def scenario_paths_of_conflicts_follow_inserts(lab):
+    """the journal has the index that an element had when its conflict was found"""
+    a, b = lab.cluster("a", "b")
+    put(a, "d", [0, 0, 0])
+    a.wait_converged()
+    with cut_off(b):
+        Client(a).pipeline("JSON.SET d $[1] 1", "JSON.ARRINSERT d $ 0 7 8", "JSON.SET d $[4] 1")
+        put(b, "d", 2, "$[*]")
+    a.wait_converged()
+    lines = json.loads(b.ok("conflicts", "d", "-o", "json"))["conflicts"]
+    check_equal(sorted(line["path"] for line in lines), ["$[1]", "$[4]"], "the paths")
+
+
 def scenario_an_edit_logs_its_delta(lab):
     """a member of a document of 1 MB is set with less than 256 bytes of log"""
     a = lab.node("a")
@@ -114,6 +215,7 @@ def scenario_transactions_scripts_users_and_events(lab):
                               ("JSON.SET d $ '{\"o\":{\"n\":2}}'", "json.set", "json.set"),
                               ("JSON.NUMINCRBY d $.o.n 1", "json.numincrby", "json.set"),
                               ("JSON.SET d $.o []", "json.set", "json.set"),
+                              ("JSON.SET d $.other 1", "json.set", "json.set"),
                               ("JSON.FORGET d $.o", "json.del", "json.del"),
                               ("JSON.DEL d", "json.del", "del")):
         client.pipeline(line, "WAIT 1 0")

@@ -42,7 +42,8 @@ StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_vi
 
 void Explainer::json_value_sentences(json::Reader& reader, const json::Node& node,
                                      std::vector<std::string>& out) const {
-  const std::string path = reader.path_of(node.cell);
+  json::ArraySteps arrays;
+  const std::string path = reader.path_of(node.cell, arrays);
   const DottedCell values = reader.cells().read(node.cell);
   const auto text_of = [&](const Sibling& sibling) {
     constexpr std::size_t most_bytes = 200;

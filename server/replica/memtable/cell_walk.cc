@@ -51,7 +51,8 @@ CellWalk::Stop CellWalk::run_in_memory(const WalkVisitor& visit, std::int64_t& c
     if (is_at_name ? all.state(at).is_partial : all.has_gap_before(at)) {
       return Stop::gap;
     }
-    if (all.is_end(at) || all.kind(at) > last_) {
+    if (all.is_end(at) || all.kind(at) > last_ ||
+        (!prefix_.empty() && !all.cell(at).subkey.starts_with(prefix_))) {
       return Stop::end;
     }
     const WalkOn next = visit_cell(entry, at, visit);

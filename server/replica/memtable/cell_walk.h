@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/object_entry.h"
@@ -32,6 +33,11 @@ class CellWalk {
         name_(std::move(first)),
         last_(last),
         is_behind_(skips_first) {}
+  // The cells of a kind without element hashes whose subkeys begin with `prefix`.
+  CellWalk(MemTable& table, const ObjectKey& object, CellKind kind, std::string_view prefix)
+      : CellWalk(table, object, {kind, prefix}, kind) {
+    prefix_ = prefix;
+  }
 
   // Visits the cells that are not empty. Returns false if it pauses before the end: when it has
   // counted `cells` down, or if `turns` wants to yield. Removed cells count, too.
@@ -53,6 +59,7 @@ class CellWalk {
   const ObjectKey& object_;
   CellName name_;
   CellKind last_;
+  std::string_view prefix_;
   bool is_behind_;         // of `name_`
   bool has_moved_ = true;  // since the last fill
   std::size_t fill_cells_ = 16;

@@ -244,6 +244,14 @@ StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& fi
   }
 }
 
+StoreResult<void> MemTable::for_each_with_prefix(const ObjectKey& object, CellKind kind,
+                                                 std::string_view prefix, const Visit& visit) {
+  if (const auto loaded = load(object); !loaded) {
+    return std::unexpected(loaded.error());
+  }
+  return CellWalk(*this, object, kind, prefix).run(visit);
+}
+
 StoreResult<bool> MemTable::for_each_within(const ObjectKey& object, const CellName& first,
                                             CellKind last, const Visit& visit, std::int64_t most) {
   if (const auto loaded = load(object); !loaded) {

@@ -98,6 +98,10 @@ class MemTable {
   [[nodiscard]] StoreResult<void> for_each(const ObjectKey& object, const CellName& first,
                                            CellKind last, const Visit& visit,
                                            Yielder* turns = nullptr);
+  // Visits the cells whose subkeys begin with `prefix`, and passes no removed cell behind them.
+  // Requires a kind without element hashes.
+  [[nodiscard]] StoreResult<void> for_each_with_prefix(const ObjectKey& object, CellKind kind,
+                                                       std::string_view prefix, const Visit& visit);
   // Like `for_each`, but gives up and returns false after `most` cells. Removed cells count, too.
   [[nodiscard]] StoreResult<bool> for_each_within(const ObjectKey& object, const CellName& first,
                                                   CellKind last, const Visit& visit,

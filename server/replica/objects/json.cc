@@ -5,8 +5,23 @@
 #include "wire/json/parse.h"
 
 namespace starling::replica {
+namespace {
 
+// True if memory shows that no cell has this prefix.
+bool lacks_json_prefix(const Cells& cells, std::string_view prefix) {
+  const auto at = cells.lower_bound({CellKind::json_node, prefix});
+  return !cells.has_gap_before(at) && (cells.is_end(at) || cells.kind(at) != CellKind::json_node ||
+                                       !cells.cell(at).subkey.starts_with(prefix));
+}
+
+}  // namespace
+
+// A walk passes all removed cells up to the next live one. Each number has a walk for its
+// increments, which mostly finds none, so the walk is skipped if possible.
 void JsonCells::walk(std::string_view prefix, const Visit& visit) {
+  if (!tx_.has_changed(key_) && lacks_json_prefix(tx_.memtable().in_memory(key_), prefix)) {
+    return;
+  }
   tx_.for_each(key_, {CellKind::json_node, prefix}, CellKind::json_node,
                [&](const CellName& name, const CellValue& value) {
                  return name.subkey().starts_with(prefix) &&

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -16,6 +17,7 @@
 #include "crdt/cell.h"
 #include "crdt/entry.h"
 #include "crdt/hybrid_clock.h"
+#include "crdt/json/reader.h"
 #include "server/replica/base/eviction_policy.h"
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/conflicts/conflict_finder.h"
@@ -43,6 +45,8 @@
 #include "wire/messages.h"
 
 namespace starling::replica {
+
+class AppliedJsonCells;
 
 // Encodes the results of the writes of a request, so that a retry gets the same answer.
 [[nodiscard]] std::string encode_results(const std::vector<wire::Command>& commands,
@@ -343,14 +347,21 @@ class Group {
   // Records conflicts that a client may already have seen before `entry` overwrites them.
   void note_conflicts_before(const Entry& entry);
   void note_conflicts_of(const Entry& entry);
-  void note_undecided(const ObjectKey& object);
-  void note_undecided(const CellKey& key);
-  void look_for_conflicts(const CellKey& key);
-  void compare_what_is_read(const CellKey& key, bool several_types);
+  // These compare single cells, and add the keys that may have several types to `mixed`. Comparing
+  // the types walks a key, so the caller does that once for each key.
+  using MixedKeys = std::set<ObjectKey>;
+  void note_undecided(const ObjectKey& object, MixedKeys& mixed);
+  void note_undecided(const CellKey& key, MixedKeys& mixed);
+  void look_for_conflicts(const CellKey& key, MixedKeys& mixed);
+  void compare_what_is_read(const CellKey& key);
+  void compare_types(const ObjectKey& object);
   // -- JSON documents (group_json.cc) --
   void look_at_json(const Entry& entry);
-  // Looks at the cell with this name; nullopt: at the whole document.
-  void look_at_json(const ObjectKey& key, std::optional<std::string_view> name);
+  void look_at_json_cell(const ObjectKey& key, std::string_view name);
+  void look_at_document(const ObjectKey& key);
+  void compare_json_values(AppliedJsonCells& cells, std::string_view name);
+  void look_for_orphans(AppliedJsonCells& cells, std::string_view prefix);
+  void note_orphans(const ObjectKey& key, std::string_view prefix);
   [[nodiscard]] std::expected<Executed, wire::Error> repeat(const wire::Request& request,
                                                             const OpOutcome& outcome,
                                                             const Transaction& transaction);
@@ -398,6 +409,12 @@ class Group {
   StrongState strong_;
   ConflictJournal conflicts_;
   OrphanSweep orphans_;
+  // Lets consecutive concurrent entries of one tick share the walks that describe their conflicts.
+  struct JsonCache {
+    json::ArraySteps array_steps;
+    std::map<Dot, std::string> container_texts;  // by the write that created the container
+  };
+  JsonCache json_cache_;
   RetryAnswers answers_{store_};
   bool has_tombstones_ = false;     // the disk has counter tombstones
   VersionVector tombstone_resets_;  // covers the resets of these tombstones

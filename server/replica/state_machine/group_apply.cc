@@ -139,6 +139,8 @@ void Group::apply(Entry& entry) {
   if (may_meet) {
     note_conflicts_of(entry);
     look_at_json(entry);
+  } else if (!json_cache_.array_steps.empty() || !json_cache_.container_texts.empty()) {
+    json_cache_ = {};
   }
   remember(entry);
   if (!entry.trace.empty() && !recovering_) {

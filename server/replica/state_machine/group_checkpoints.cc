@@ -8,6 +8,7 @@
 namespace starling::replica {
 
 Group::Written Group::take_record() {
+  json_cache_ = {};
   Written written;
   written.position = ++log_end_;
   written.bytes = record_.encode();

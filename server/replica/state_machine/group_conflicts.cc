@@ -1,5 +1,6 @@
 // Finds the entries that may cause a conflict, and compares the cells that they write.
 #include <bit>
+#include <set>
 #include <span>
 #include <utility>
 #include <variant>
@@ -70,19 +71,25 @@ void Group::note_conflicts_of(const Entry& entry) {
   if (recovering_ && mutant("replay_notes_nothing")) {
     return;
   }
+  MixedKeys mixed;
+  std::set<ObjectKey> killed;
   for (const Op& op : entry.ops) {
     // The values that a kill spares were compared before. But it may remove the number that won,
     // so that a text hides the increments of a string or field.
     if (const auto* kill = std::get_if<Kill>(&op.change)) {
-      if (kill->level == ScopeLevel::key && !mutant("kill_hides_silently")) {
-        look_for_conflicts({op.key.object, {CellKind::string_register, {}}});
+      if (kill->level == ScopeLevel::key && killed.insert(op.key.object).second &&
+          !mutant("kill_hides_silently")) {
+        look_for_conflicts({op.key.object, {CellKind::string_register, {}}}, mixed);
         for (CellName& field : incremented_fields(memtable_.in_memory(op.key.object))) {
-          look_for_conflicts({op.key.object, std::move(field)});
+          look_for_conflicts({op.key.object, std::move(field)}, mixed);
         }
       }
     } else if (is_value(op.key.cell.kind())) {
-      look_for_conflicts(op.key);
+      look_for_conflicts(op.key, mixed);
     }
+  }
+  for (const ObjectKey& object : mixed) {
+    compare_types(object);
   }
 }
 
@@ -93,42 +100,54 @@ void Group::note_conflicts_of(const Entry& entry) {
 // for cells that a replay left undecided, because a client may have seen them before the crash
 // (seed 1948).
 void Group::note_conflicts_before(const Entry& entry) {
+  MixedKeys mixed;
+  std::set<ObjectKey> killed;
   for (const Op& op : entry.ops) {
     const auto* kill = std::get_if<Kill>(&op.change);
-    if (kill == nullptr) {
-      if (memtable_.generations().is_undecided(op.key.object)) {
-        note_undecided(op.key);
+    if (kill != nullptr && kill->level != ScopeLevel::key) {
+      if (!mutant("flush_decides_nothing")) {
+        const bool one = kill->level == ScopeLevel::database;
+        const auto objects =
+            memtable_.generations().undecided(one ? std::optional(op.key.object.db) : std::nullopt);
+        killed.insert(objects.begin(), objects.end());
       }
-    } else if (kill->level == ScopeLevel::key) {
-      note_undecided(op.key.object);
-    } else if (!mutant("flush_decides_nothing")) {
-      const bool one = kill->level == ScopeLevel::database;
-      for (const ObjectKey& object : memtable_.generations().undecided(
-               one ? std::optional(op.key.object.db) : std::nullopt)) {
-        note_undecided(object);
+    } else if (memtable_.generations().is_undecided(op.key.object)) {
+      if (kill != nullptr) {
+        killed.insert(op.key.object);
+      } else {
+        note_undecided(op.key, mixed);
       }
     }
   }
-}
-
-void Group::note_undecided(const ObjectKey& object) {
-  for (const CellName& name : memtable_.generations().undecided(object)) {
-    note_undecided(CellKey{object, name});
+  for (const ObjectKey& object : killed) {
+    note_undecided(object, mixed);
+  }
+  for (const ObjectKey& object : mixed) {
+    compare_types(object);
   }
 }
 
-void Group::note_undecided(const CellKey& key) {
+void Group::note_undecided(const ObjectKey& object, MixedKeys& mixed) {
+  for (const CellName& name : memtable_.generations().undecided(object)) {
+    note_undecided(CellKey{object, name}, mixed);
+  }
+}
+
+void Group::note_undecided(const CellKey& key, MixedKeys& mixed) {
   if (!is_value(key.cell.kind())) {
     return;
   }
   if (!recovering_ && !replay_left_undecided_) {
-    look_for_conflicts(key);
+    look_for_conflicts(key, mixed);
   } else if (const auto look = memtable_.look(key.object)) {
-    compare_what_is_read(key, std::popcount(look->types) > 1);
+    if (std::popcount(look->types) > 1) {
+      mixed.insert(key.object);
+    }
+    compare_what_is_read(key);
   }
 }
 
-void Group::look_for_conflicts(const CellKey& key) {
+void Group::look_for_conflicts(const CellKey& key, MixedKeys& mixed) {
   const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
   const ConflictFinder finder(streams_, note);
   static const OriginTotals no_increments;
@@ -146,43 +165,55 @@ void Group::look_for_conflicts(const CellKey& key) {
   if (!kinds.increments && !kinds.several_types && stands_alone(cell, origins_)) {
     return;
   }
-  compare_what_is_read(key, kinds.several_types);
+  if (kinds.several_types) {
+    mixed.insert(key.object);
+  }
+  compare_what_is_read(key);
 }
 
 void Group::note_conflicts_in(const std::vector<CellKey>& cells) {
+  std::set<ObjectKey> compared;
+  std::set<ObjectKey> documents;
   for (const CellKey& key : cells) {
-    compare_what_is_read(key, true);
-    if (is_json(key.cell.kind())) {
-      look_at_json(key.object, std::nullopt);
+    compare_what_is_read(key);
+    if (compared.insert(key.object).second) {
+      compare_types(key.object);
+    }
+    if (is_json(key.cell.kind()) && documents.insert(key.object).second) {
+      look_at_document(key.object);
     }
     memtable_.eviction().evict();
   }
 }
 
-void Group::compare_what_is_read(const CellKey& key, bool several_types) {
+void Group::compare_what_is_read(const CellKey& key) {
+  const auto name = register_of(key.cell);
+  if (!name) {
+    return;
+  }
+  const auto base = memtable_.read({key.object, *name});
+  if (!base) {
+    return;  // the next read reports the error
+  }
   const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
   const ConflictFinder finder(streams_, note);
-  if (const auto name = register_of(key.cell)) {
-    const auto base = memtable_.read({key.object, *name});
-    if (!base) {
-      return;  // the next read reports the error
-    }
-    const auto kept = std::get<DottedCell>(**base);
-    const auto other = increments_of(*name);
-    if (!other) {
-      finder.compare(key.object, *name, kept, OriginTotals{});
-    } else if (const auto increments = memtable_.read({key.object, *other})) {
-      finder.compare(key.object, *name, kept, std::get<OriginTotals>(**increments));
-    }
+  const auto kept = std::get<DottedCell>(**base);
+  const auto other = increments_of(*name);
+  if (!other) {
+    finder.compare(key.object, *name, kept, OriginTotals{});
+  } else if (const auto increments = memtable_.read({key.object, *other})) {
+    finder.compare(key.object, *name, kept, std::get<OriginTotals>(**increments));
   }
-  if (several_types) {
-    VisibleType shown;
-    const auto seen = memtable_.for_each(
-        key.object, CellName::first_at(CellKind{0}), CellKind{0xFF},
-        [&](const CellName& cell, const CellValue& value) { return shown.see(cell, value); });
-    if (seen) {
-      finder.compare(key.object, shown);
-    }
+}
+
+void Group::compare_types(const ObjectKey& object) {
+  VisibleType shown;
+  const auto seen = memtable_.for_each(
+      object, CellName::first_at(CellKind{0}), CellKind{0xFF},
+      [&](const CellName& cell, const CellValue& value) { return shown.see(cell, value); });
+  if (seen) {
+    const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
+    ConflictFinder(streams_, note).compare(object, shown);
   }
 }
 

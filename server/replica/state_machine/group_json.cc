@@ -1,10 +1,13 @@
-// Looks for conflicts and orphans where concurrent writes have met in a JSON document.
+// Looks for conflicts and orphans where concurrent writes have met in a JSON document. Each op
+// costs a few lookups. A container is walked at most once for an entry.
+#include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "crdt/json/editor.h"
 #include "crdt/mutants.h"
-#include "server/replica/objects/json.h"
+#include "server/replica/state_machine/applied_json_cells.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -15,87 +18,126 @@ bool has_json_nodes(const Cells& cells) {
   return !cells.is_end(at) && cells.kind(at) == CellKind::json_node;
 }
 
-bool is_alive(JsonCells& cells, json::Id container) {
+bool is_alive(json::Cells& cells, json::Id container) {
   return container == 0 || !cells.read(json::name_in(container, json::Section::head)).empty();
 }
 
-// The value of a container lies in other cells, so the ConflictFinder cannot show it. The line has
-// the path in place of the name of the cell.
-void compare_values(JsonCells& cells, const ObjectKey& key, std::string_view name,
-                    ConflictJournal& journal) {
-  if (cells.read(name).siblings().size() < 2 || !is_alive(cells, json::container_of(name))) {
-    return;
+// Drops the cached steps of an array if an op has inserted or removed this element.
+void drop_outdated_steps(json::ArraySteps& arrays, json::Cells& cells, std::string_view name) {
+  const auto array = arrays.find(json::container_of(name));
+  if (array != arrays.end() && json::section_of(name) == json::Section::child &&
+      std::ranges::binary_search(array->second, json::step_of(name), std::less<>()) ==
+          cells.read(name).empty()) {
+    arrays.erase(array);
   }
-  const DottedCell values = cells.read(name);
-  json::Reader reader(cells);
-  const auto text_of = [&](const Sibling& one) {
-    return reader.text_of(reader.node_of(name, one, 0));
-  };
-  const Sibling& winner = *values.winner();
-  const std::string won = text_of(winner);
-  for (const Sibling& sibling : values.siblings()) {
-    if (const std::string lost = &sibling == &winner ? won : text_of(sibling); lost != won) {
-      journal.note({ConflictKind::overwritten,
-                    {key, {CellKind::json_root, reader.path_of(name)}},
-                    conflict_side(sibling.dot, sibling.hlc, lost),
-                    conflict_side(winner.dot, winner.hlc, won)});
-    }
-  }
-}
-
-// The prefix of the cells that a change of this one may have made orphans, or that are with it.
-std::string place_around(JsonCells& cells, std::string_view name) {
-  if (!is_alive(cells, json::container_of(name))) {
-    return std::string(name.substr(0, json::id_bytes));
-  }
-  return json::section_of(name) == json::Section::child ? json::sums_of(name) : std::string(name);
 }
 
 }  // namespace
 
-void Group::look_at_json(const ObjectKey& key, std::optional<std::string_view> name) {
-  Transaction reading(memtable_, self_, 1, 0);
-  JsonCells cells(reading, key);
-  std::vector<std::string> contested;
-  if (!name) {
-    contested.emplace_back();
-    cells.walk({}, [&](std::string_view other, const DottedCell& cell) {
-      if (cell.siblings().size() > 1) {
-        contested.emplace_back(other);
-      }
-      return true;
-    });
-  } else {
-    contested.emplace_back(*name);
+// The value of a container lies in other cells, so the ConflictFinder cannot show it. The line has
+// the path in place of the name of the cell.
+void Group::compare_json_values(AppliedJsonCells& cells, std::string_view name) {
+  if (json::section_of(name) != json::Section::child || cells.read(name).siblings().size() < 2 ||
+      !is_alive(cells, json::container_of(name)) || mutant("json_conflict_silent")) {
+    return;
   }
-  for (const std::string& cell : contested) {
-    if (json::section_of(cell) == json::Section::child && !mutant("json_conflict_silent")) {
-      compare_values(cells, key, cell, conflicts_);
+  const DottedCell values = cells.read(name);
+  json::Reader reader(cells);
+  std::map<Dot, std::string> scalar_texts;
+  const auto text_of = [&](const Sibling& one) -> const std::string& {
+    const json::Node node = reader.node_of(name, one, 0);
+    auto& texts = json::is_container(node.kind) ? json_cache_.container_texts : scalar_texts;
+    const auto [text, is_new] = texts.try_emplace(one.dot);
+    return is_new ? text->second = reader.text_of(node) : text->second;
+  };
+  const Sibling& winner = *values.winner();
+  const std::string& won = text_of(winner);
+  for (const Sibling& sibling : values.siblings()) {
+    if (&sibling != &winner && text_of(sibling) != won) {
+      conflicts_.note(
+          {ConflictKind::overwritten,
+           {cells.key(), {CellKind::json_root, reader.path_of(name, json_cache_.array_steps)}},
+           conflict_side(sibling.dot, sibling.hlc, text_of(sibling)),
+           conflict_side(winner.dot, winner.hlc, won)});
     }
   }
-  const std::string place = name ? place_around(cells, *name) : std::string();
-  if ((!json::find_orphans(cells, place, 1).empty() || reading.error()) &&
-      !mutant("json_orphans_stay")) {
-    orphans_.note({key, {CellKind::json_node, place}});
+}
+
+void Group::note_orphans(const ObjectKey& key, std::string_view prefix) {
+  if (!mutant("json_orphans_stay")) {
+    orphans_.note({key, {CellKind::json_node, prefix}});
+  }
+}
+
+void Group::look_for_orphans(AppliedJsonCells& cells, std::string_view prefix) {
+  if (!json::find_orphans(cells, prefix, 1).empty() || cells.has_failed()) {
+    note_orphans(cells.key(), prefix);
+  }
+}
+
+void Group::look_at_document(const ObjectKey& key) {
+  json_cache_ = {};
+  AppliedJsonCells cells(memtable_, key);
+  std::vector<std::string> contested(1);  // begins with the root
+  cells.walk({}, [&](std::string_view name, const DottedCell& cell) {
+    if (cell.siblings().size() > 1) {
+      contested.emplace_back(name);
+    }
+    return true;
+  });
+  for (const std::string& name : contested) {
+    compare_json_values(cells, name);
+  }
+  look_for_orphans(cells, {});
+}
+
+void Group::look_at_json_cell(const ObjectKey& key, std::string_view name) {
+  AppliedJsonCells cells(memtable_, key);
+  if (is_alive(cells, json::container_of(name))) {
+    compare_json_values(cells, name);
+    look_for_orphans(cells, json::section_of(name) == json::Section::child ? json::sums_of(name)
+                                                                           : std::string(name));
+  } else if (!cells.read(name).empty() || cells.has_failed()) {
+    note_orphans(key, name.substr(0, json::id_bytes));
   }
 }
 
 void Group::look_at_json(const Entry& entry) {
-  std::set<json::Id> created;  // nobody else has written into these containers
+  std::set<ObjectKey> killed;
+  // The cells of these need no lookup. Nobody else has written into a container that the entry
+  // creates, and one walk finds the rest of a container that it removes.
+  std::set<json::Id> whole_containers;
+  std::vector<const CellKey*> edited;
   for (const Op& op : entry.ops) {
+    const ObjectKey& key = op.key.object;
     const std::string_view name = op.key.cell.subkey();
     if (const auto* const kill = std::get_if<Kill>(&op.change)) {
-      if (kill->level == ScopeLevel::key && has_json_nodes(memtable_.in_memory(op.key.object))) {
-        look_at_json(op.key.object, std::nullopt);
+      if (kill->level != ScopeLevel::key) {
+        json_cache_ = {};
+      } else if (has_json_nodes(memtable_.in_memory(key))) {
+        killed.insert(key);
       }
-    } else if (object_type(op.key.cell.kind()) != ObjectType::json) {
       continue;
-    } else if (json::section_of(name) == json::Section::head &&
-               std::holds_alternative<Assign>(op.change)) {
-      created.insert(json::container_of(name));
-    } else if (!created.contains(json::container_of(name))) {
-      look_at_json(op.key.object, name);
     }
+    if (object_type(op.key.cell.kind()) != ObjectType::json || killed.contains(key)) {
+      continue;
+    }
+    AppliedJsonCells cells(memtable_, key);
+    if (json::section_of(name) == json::Section::head) {
+      whole_containers.insert(json::container_of(name));
+      if (!std::holds_alternative<Assign>(op.change)) {
+        look_for_orphans(cells, name.substr(0, json::id_bytes));
+      }
+    } else if (!whole_containers.contains(json::container_of(name))) {
+      drop_outdated_steps(json_cache_.array_steps, cells, name);
+      edited.push_back(&op.key);
+    }
+  }
+  for (const CellKey* const cell : edited) {
+    look_at_json_cell(cell->object, cell->cell.subkey());
+  }
+  for (const ObjectKey& key : killed) {
+    look_at_document(key);
   }
 }
 

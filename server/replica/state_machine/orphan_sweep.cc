@@ -1,6 +1,7 @@
 #include "server/replica/state_machine/orphan_sweep.h"
 
 #include "server/replica/objects/json.h"
+#include "server/replica/state_machine/applied_json_cells.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -12,7 +13,11 @@ bool sweep_place(Transaction& transaction, const CellKey& place) {
   JsonCells cells(transaction, place.object);
   json::Reader reader(cells, SIZE_MAX);
   json::Editor editor = cells.editor(reader);
-  const auto orphans = json::find_orphans(cells, place.cell.subkey(), changes_per_entry);
+  AppliedJsonCells applied(transaction.memtable(), place.object);
+  const auto orphans = json::find_orphans(applied, place.cell.subkey(), changes_per_entry);
+  if (applied.has_failed()) {
+    return false;  // the children of a head that could not be read only look like orphans
+  }
   for (const std::string& name : orphans) {
     if (editor.change_count() < changes_per_entry) {
       editor.remove_orphan(name);
