@@ -263,7 +263,8 @@ std::size_t count_if_whole_root(json::Reader& reader, const std::vector<json::No
   return is_whole && !reader.is_exhausted() ? children.size() : 0;
 }
 
-// As in Redis, a delete that empties the root deletes the key.
+// As in Redis, a delete that empties the root deletes the key, unless that would also delete the
+// members that another node is adding.
 void json_del(Call& call) {
   const auto path = path_argument(call, 2);
   auto object = path ? json_object(call, 1) : std::nullopt;
@@ -276,10 +277,10 @@ void json_del(Call& call) {
   }
   JsonDocument document(call, *object);
   const auto matches = path->is_root() ? std::vector<json::Node>() : document.select(*path);
-  if (const std::size_t all = path->is_root() ? 1 : count_if_whole_root(document.reader(), matches);
-      all > 0) {
+  const std::size_t all = call.tx->alone() ? count_if_whole_root(document.reader(), matches) : 0;
+  if (path->is_root() || all > 0) {
     object->erase();
-    call.reply.integer(static_cast<std::int64_t>(all));
+    call.reply.integer(path->is_root() ? 1 : static_cast<std::int64_t>(all));
     return;
   }
   json::Editor editor = document.editor();

@@ -108,7 +108,7 @@ TEST_CASE("unsigned integers of 64 bits compare and add exactly") {
   CHECK(redis.ask("JSON.GET d") == "'[3.3456789012345677e18,1.8446744073709552e19]'");
 }
 
-TEST_CASE("a delete that empties the root deletes the key") {
+TEST_CASE("at a single node, a delete that empties the root deletes the key") {
   TestServer redis;
   redis.ask(R"(JSON.SET d $ {"":1,"a":{"b":1},"c":2})");
   CHECK(redis.ask("JSON.DEL d $.a.b") == "1");

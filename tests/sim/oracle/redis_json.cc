@@ -114,9 +114,7 @@ class JsonCommand : public OracleCommand {
 
   Result del() {
     const Value* const value = find();
-    const bool empties_root = value != nullptr && path_.segments.size() == 1 &&
-                              document_.children(*document_.root()).size() == 1;
-    if (value != nullptr && (path_.is_root() || empties_root)) {
+    if (value != nullptr && path_.is_root()) {
       act_.erase();
     } else if (value != nullptr) {
       act_.create(ObjectType::json);
