@@ -1,7 +1,8 @@
 """Whatever is stored can be removed, replicated and copied: each operation on a large value of each type (support/large_values.py).
 
-A removal always works, and so does the restore of an ordinary key. Any other copy gives the same value, or is refused for its size and
-writes nothing. Ten times the size takes at most twelve times the work, counted in visited cells, plus an allowance for background work.
+A delete always works, and so do the overwrite and the restore of an ordinary key. Any other copy gives the same value, or is refused
+for its size and writes nothing. Ten times the size takes at most twelve times the work, counted in visited cells, plus an allowance for
+background work.
 
 STARLING_DEEP=1 takes every collection beyond the size of an entry. STARLING_WAITS=1 prints how long other clients had to wait.
 """
@@ -259,8 +260,14 @@ class Trial:
             pair.a.ok("CONFIG SET maxmemory 0", ["DEL", *ballast])
 
     def overwrite(self, key):
+        """A request for strong keys is one entry, so its error may ask for a DEL first."""
         write, read = self.form.overwrite
         with self.under_load("overwrite"):
+            reply = self.pair.run(words_of(write, key))
+        if is_error(reply):
+            check(self.is_strong and self.may_refuse and b"delete it first" in reply[1], f"refused: {reply}")
+            self.check_value(key, self.value, has_ttl=False)
+            self.pair.ok(["DEL", key])
             self.pair.ok(words_of(write, key))
         check_equal([client.ask_about(key, read) for client in self.pair.clients], [b"1", b"1"], "the new value at both nodes")
 
