@@ -31,9 +31,10 @@ bool fits(const ObjectRecord& record) {
   switch (record.kind) {
     case RecordKind::string:
     case RecordKind::hyperloglog:
-    case RecordKind::json:
     case RecordKind::stream_state:
       return items.size() == 1;
+    case RecordKind::json:  // a request may have a part, followed by its place
+      return items.size() == 1 || items.size() == 2;
     case RecordKind::flag:
     case RecordKind::dw_flag:
       return items.empty();

@@ -187,13 +187,18 @@ std::string encode_consumer(const ConsumerTimes& times, bool is_new) {
   return payload;
 }
 
+ConsumerTimes decode_consumer(std::string_view payload) {
+  ByteReader in(payload);
+  const std::uint64_t seen_ms = in.varint();
+  return {seen_ms, in.remaining() > 1 ? in.varint() : seen_ms};
+}
+
 ConsumerTimes consumer_times(const DottedCell& cell) {
   ConsumerTimes latest;
   for (const Sibling& sibling : cell.siblings()) {
-    ByteReader in(sibling.bytes);
-    const std::uint64_t seen_ms = in.varint();
-    latest.seen_ms = std::max(latest.seen_ms, seen_ms);
-    latest.active_ms = std::max(latest.active_ms, in.remaining() > 1 ? in.varint() : seen_ms);
+    const ConsumerTimes times = decode_consumer(sibling.bytes);
+    latest.seen_ms = std::max(latest.seen_ms, times.seen_ms);
+    latest.active_ms = std::max(latest.active_ms, times.active_ms);
   }
   return latest;
 }

@@ -96,6 +96,7 @@ struct ConsumerTimes {
   std::uint64_t active_ms = 0;  // it got new or claimed entries; 0: never
 };
 [[nodiscard]] std::string encode_consumer(const ConsumerTimes& times, bool is_new);
+[[nodiscard]] ConsumerTimes decode_consumer(std::string_view payload);
 [[nodiscard]] ConsumerTimes consumer_times(const DottedCell& cell);  // the latest of all siblings
 
 // ---------------------------------------------------------------- subkeys

@@ -96,6 +96,7 @@ starling_library(starling_replica
     replica/objects/flush.cc
     replica/objects/hyperloglog.cc
     replica/objects/json.cc
+    replica/objects/json_copy.cc
     replica/objects/key_guard.cc
     replica/objects/key_uses.cc
     replica/objects/keyspace.cc

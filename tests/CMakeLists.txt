@@ -322,7 +322,7 @@ add_test(NAME e2e_cluster COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   ended_field_scenarios notification_scenarios queue_scenarios script_scenarios format_scenarios cache_scenarios)
 add_test(NAME e2e_doors COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   current_command_scenarios daily_use_scenarios remove_wins_scenarios json_tool_scenarios json_scenarios
-  bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
+  copy_scenarios bitmap_scenarios busy_scenarios door_scenarios overload_scenarios resp_scenarios config_scenarios bad_input_scenarios trace_scenarios)
 add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   admission_scenarios recovery_scenarios procedure_scenarios setup_procedure_scenarios
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios

@@ -15,11 +15,13 @@ inline constexpr std::int64_t restore_dry_run = 1;
 inline constexpr std::int64_t restore_compares = 2;  // only for nodes that know `begin_restore`
 // For `begin_restore`, after a node has refused it because a member is away.
 inline constexpr std::int64_t restore_forced = 4;
+// For the first part of a document: it replaces the present document, as `json_set` does.
+inline constexpr std::int64_t restore_replaces = 8;
 
 // The result is the number of elements that come back, or one of these.
 inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed
 inline constexpr std::int64_t restore_other_type = -2;  // the key holds another type now
-inline constexpr std::int64_t restore_cut_short = -3;   // a changed list has only earlier parts
+inline constexpr std::int64_t restore_cut_short = -3;   // this part cannot follow the earlier ones
 
 // The result with `restore_compares` if the key exists with the type of the record. It counts
 // elements as they were before the restore. A string is one element, and so are a consumer group

@@ -166,6 +166,27 @@ void Editor::create(const Value& value, std::int64_t size_limit) {
   put({}, {}, value, 0);
 }
 
+// A client may have edited the unfinished copy. Its values and its deletes stay.
+void Editor::extend(const Node& container, const Value& part,
+                    std::span<const std::uint64_t> first_indexes) {
+  size_limit_ = INT64_MAX;
+  const bool is_object = container.kind == Kind::object;
+  for (std::size_t i = 0; i < part.children.size() && part.kind() == container.kind; ++i) {
+    const Value& child = part.children[i];
+    const std::uint64_t index = first_indexes.front() + i;
+    const std::string cell =
+        name_in(container.id, Section::child, is_object ? child.name : first_position(index));
+    const Sibling* const present = reader_.cells().read(cell).winner();
+    const bool continues = i == 0 && first_indexes.size() > 1;
+    if (continues && present != nullptr) {
+      extend(reader_.node_of(cell, *present, container.depth + 1U), child,
+             first_indexes.subspan(1));
+    } else if (!continues && present == nullptr) {
+      put(cell, {0, is_object ? index : 0}, child, container.depth + 1U);
+    }
+  }
+}
+
 // The assignment comes first, so that a notification can tell a replacement from a delete.
 void Editor::replace(const Node& node, const Value& value) {
   if (!is_gone(node)) {

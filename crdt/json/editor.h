@@ -41,6 +41,10 @@ class Editor {
 
   // Writes a new document, and does not look at the cells. The caller removes them.
   void create(const Value& value, std::int64_t size_limit = max_size);
+  // Continues a copy: adds the children of `part` to the container, numbered from the first index.
+  // With further indexes, the first child continues a container, too. Lifts the size limit.
+  void extend(const Node& container, const Value& part,
+              std::span<const std::uint64_t> first_indexes);
   void replace(const Node& node, const Value& value);
   void add_member(const Node& object, std::string_view escaped_name, const Value& value);
   // Requires index <= length, which is that of the array.

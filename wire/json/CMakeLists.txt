@@ -2,6 +2,7 @@
 starling_library(starling_json
   SOURCES
     parse.cc
+    parts.cc
     path.cc
     pattern.cc
     select.cc

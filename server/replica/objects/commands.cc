@@ -14,6 +14,7 @@
 #include "server/replica/objects/counter.h"
 #include "server/replica/objects/json.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/mv_register.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/restore.h"
@@ -454,10 +455,14 @@ class Execution {
     return Ok{};
   }
 
+  // An older node takes only the first of several values, and so does this one beside such a node.
   Result mv_set() {
-    object_.create(ObjectType::mv_register);
-    tx_.assign(object_.cell(CellKind::mv_register), command_.args[0]);
-    return Ok{};
+    std::vector<std::string_view> values(command_.args.begin(), command_.args.end());
+    if (!may_assign_register(object_, values)) {
+      values.resize(1);
+    }
+    assign_register(object_, values);
+    return values.size() == 1 ? Result(Ok{}) : Result(std::int64_t{std::ssize(values)});
   }
 
   Result mv_get() {
@@ -471,7 +476,7 @@ class Execution {
     if (!value) {
       return bad_request("the document is not valid: " + value.error());
     }
-    const auto set = set_document(object_, *value, JsonWrite::set);
+    const auto set = set_document(object_, *value);
     return set ? Result(Ok{}) : Error{ErrorCode::too_large, json::message(set.error())};
   }
 

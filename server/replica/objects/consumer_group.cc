@@ -444,9 +444,8 @@ void ConsumerGroup::pass_over(const StreamId& upto) {
   write(false);
 }
 
-void ConsumerGroup::put_consumer(std::string_view consumer, std::uint64_t seen_ms) {
-  tx_.assign(cell(consumers_prefix(name_).append(consumer)),
-             encode_consumer({seen_ms, seen_ms}, true));
+void ConsumerGroup::put_consumer(std::string_view consumer, const ConsumerTimes& times) {
+  tx_.assign(cell(consumers_prefix(name_).append(consumer)), encode_consumer(times, true));
 }
 
 // The entries of the copy have new dots, so the copy has delivered everything before the first
@@ -462,7 +461,7 @@ void ConsumerGroup::copy(Object& from, Object& to) {
       return true;
     });
     for (const Consumer& consumer : source.consumers()) {
-      target.put_consumer(consumer.name, consumer.seen_ms);
+      target.put_consumer(consumer.name, {consumer.seen_ms, consumer.active_ms});
     }
     for (const auto& [id, entry] : pending) {
       target.keep(id, entry);

@@ -45,7 +45,7 @@ class ConsumerGroup {
   [[nodiscard]] StreamId delivered_upto() const;
   // Counts all entries that are here now as delivered, up to this ID.
   void pass_over(const StreamId& upto);
-  void put_consumer(std::string_view consumer, std::uint64_t seen_ms);
+  void put_consumer(std::string_view consumer, const ConsumerTimes& times);
 
   // -- consumers --
   struct Consumer {

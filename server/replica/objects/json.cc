@@ -1,9 +1,5 @@
 #include "server/replica/objects/json.h"
 
-#include <limits>
-
-#include "wire/json/parse.h"
-
 namespace starling::replica {
 namespace {
 
@@ -55,36 +51,16 @@ std::expected<void, json::EditError> write_edits(Object& object, json::Editor& e
   return {};
 }
 
-std::expected<void, json::EditError> set_document(Object& object, const json::Value& value,
-                                                  JsonWrite write) {
+std::expected<void, json::EditError> set_document(Object& object, const json::Value& value) {
   JsonCells cells(object);
   json::Reader reader(cells);
   json::Editor editor(reader, object.transaction().upcoming(), object.transaction().hlc());
-  editor.create(
-      value, write == JsonWrite::set ? json::max_size : std::numeric_limits<std::int64_t>::max());
+  editor.create(value);
   const auto changes = editor.finish();
   if (!changes) {
     return std::unexpected(changes.error());
   }
-  if (write == JsonWrite::set) {
-    object.replace_keeping_ttl(ObjectType::json, [&] { cells.write(*changes); });
-  } else {
-    object.transaction().keep_in_one_entry();
-    object.clear_for(ObjectType::json);
-    cells.write(*changes);
-  }
-  return {};
-}
-
-std::expected<void, std::string> restore_document(Object& object, std::string_view text) {
-  const auto value =
-      json::parse(text, [&](std::size_t bytes) { return object.transaction().charge(bytes); });
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  if (const auto set = set_document(object, *value, JsonWrite::copy); !set) {
-    return std::unexpected(json::message(set.error()));
-  }
+  object.replace_keeping_ttl(ObjectType::json, [&] { cells.write(*changes); });
   return {};
 }
 

@@ -40,17 +40,10 @@ class JsonCells final : public json::Cells {
 [[nodiscard]] std::expected<void, json::EditError> write_edits(Object& object,
                                                                json::Editor& editor);
 
-enum class JsonWrite : std::uint8_t {
-  set,   // by a client: keeps the TTL of the key
-  copy,  // of a document that a node has held: it may exceed the size limit, as after a merge
-};
-// Replaces everything under the key by a document. After an error nothing is written.
+// Replaces everything under the key by a document, and keeps its TTL. After an error nothing is
+// written.
 [[nodiscard]] std::expected<void, json::EditError> set_document(Object& object,
-                                                                const json::Value& value,
-                                                                JsonWrite write);
-// The same for the text of a copy. An error is a reason for people.
-[[nodiscard]] std::expected<void, std::string> restore_document(Object& object,
-                                                                std::string_view text);
+                                                                const json::Value& value);
 // The compact text of the document; empty if the key has none.
 [[nodiscard]] std::string document_text(const Object& object);
 

@@ -88,7 +88,7 @@ void promote_document(Object& object, const LostValue& lost) {
   }
   if (!value) {
     tx.fail({StoreError::Code::refused, value.error()});
-  } else if (const auto set = set_document(object, *value, JsonWrite::set); !set) {
+  } else if (const auto set = set_document(object, *value); !set) {
     tx.fail({StoreError::Code::refused, json::message(set.error())});
   }
 }

@@ -15,6 +15,7 @@
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/set_elements.h"
 #include "server/replica/objects/stream.h"
+#include "wire/json/parts.h"
 
 namespace starling::replica {
 namespace {
@@ -81,7 +82,7 @@ class RecordComparer {
         count(true, HyperLogLog::from_redis_string(items_[0]) == read_hyperloglog(object_));
         break;
       case RecordKind::json:
-        count(true, document_text(object_) == items_[0]);
+        count(true, is_same_document());
         break;
       case RecordKind::set:
         for (const std::string_view element : items_) {
@@ -114,6 +115,13 @@ class RecordComparer {
       case RecordKind::stream_state:  // the last ID only grows, and is no data
         break;
     }
+  }
+
+  // Any part stands for its whole document.
+  [[nodiscard]] bool is_same_document() const {
+    const std::string text = document_text(object_);
+    const auto place = items_.size() > 1 ? json::PartPlace::decode(items_[1]) : std::nullopt;
+    return place ? json::hash_of_document(text) == place->document_hash : text == items_[0];
   }
 
   void fields() {

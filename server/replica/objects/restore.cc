@@ -20,8 +20,9 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
-#include "server/replica/objects/json.h"
+#include "server/replica/objects/json_copy.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/mv_register.h"
 #include "server/replica/objects/record_comparison.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/set_elements.h"
@@ -32,13 +33,14 @@ namespace {
 
 class Restore {
  public:
-  Restore(Object& object, const ObjectRecord& record, bool only_counts)
+  Restore(Object& object, const ObjectRecord& record, std::int64_t flags)
       : object_(object),
         tx_(object.transaction()),
         record_(record),
         items_(record.items),
         type_(object_type(record.kind)),
-        writes_(!only_counts),
+        writes_((flags & wire::restore_dry_run) == 0),
+        replaces_((flags & wire::restore_replaces) != 0),
         existed_(object.exists()) {}
 
   std::int64_t run() {
@@ -93,11 +95,16 @@ class Restore {
         return state();
       case RecordKind::stream_group:
         return group();
+      case RecordKind::mv_register:
+        return register_values();
+      case RecordKind::json:
+        if (items_.size() > 1) {
+          return document_part(*json::PartPlace::decode(items_[1]));
+        }
+        break;
       case RecordKind::string:
       case RecordKind::flag:
-      case RecordKind::mv_register:
       case RecordKind::hyperloglog:
-      case RecordKind::json:
         break;
     }
     if (!existed_ && writes_) {
@@ -113,16 +120,41 @@ class Restore {
     } else if (record_.kind == RecordKind::flag) {
       object_.create(type_);
       tx_.assign(object_.cell(CellKind::flag), {});
-    } else if (record_.kind == RecordKind::mv_register) {
-      object_.create(type_);
-      tx_.assign(object_.cell(CellKind::mv_register), items_.back());
     } else if (record_.kind == RecordKind::json) {
-      if (const auto restored = restore_document(object_, items_[0]); !restored) {
-        tx_.fail({StoreError::Code::refused, "the document is not valid: " + restored.error()});
-      }
+      refuse_if_invalid(restore_document(object_, items_[0]));
     } else if (const auto registers = HyperLogLog::from_redis_string(items_[0])) {
       join_hyperloglog(object_, *registers);
     }
+  }
+
+  void refuse_if_invalid(const std::expected<void, std::string>& document) {
+    if (!document) {
+      tx_.fail({StoreError::Code::too_large, "the document is not valid: " + document.error()});
+    }
+  }
+
+  // Returns 1 also for a part that an unfinished copy has already, so that the client continues.
+  std::int64_t document_part(const json::PartPlace& place) {
+    const bool begins = place.number == 0 && (replaces_ || !existed_);
+    const std::uint64_t copied = begins ? 0 : copied_parts(object_, place);
+    if (!begins && copied == 0) {
+      return 0;
+    }
+    if (writes_ && place.number == copied) {
+      refuse_if_invalid(restore_document_part(object_, items_[0], place));
+    }
+    return place.number > copied ? wire::restore_cut_short : 1;
+  }
+
+  // A dry run returns 1 if a member cannot take several values in one write, as older nodes do.
+  std::int64_t register_values() {
+    if (existed_) {
+      return 0;
+    }
+    if (writes_) {
+      assign_register(object_, items_);
+    }
+    return may_assign_register(object_, items_) ? std::ssize(items_) : 1;
   }
 
   std::int64_t elements() {
@@ -232,7 +264,7 @@ class Restore {
       const auto own = list_position({}, {}, {restored, record_.before + i - first + 1});
       auto position = own ? moved_list_position(*own, ListEnd::right, last) : std::nullopt;
       if (!position) {
-        tx_.fail({StoreError::Code::refused, "this list has no room at its end"});
+        tx_.fail({StoreError::Code::too_large, "this list has no room at its end"});
         return;
       }
       tx_.assign(object_.cell(CellKind::list_element, *position), items_[i],
@@ -332,7 +364,7 @@ class Restore {
     for (std::size_t i = 3; i < items_.size(); i += 2) {
       const std::string_view name = items_[i].substr(1);
       if (items_[i].front() == 'c') {
-        group.put_consumer(name, ByteReader(items_[i + 1]).varint());
+        group.put_consumer(name, decode_consumer(items_[i + 1]));
       } else {
         group.keep(stream_id(name), decode_pending_entry(items_[i + 1]));
       }
@@ -346,6 +378,7 @@ class Restore {
   const std::vector<std::string_view>& items_;
   ObjectType type_;
   bool writes_;
+  bool replaces_;
   bool existed_;
 };
 
@@ -371,7 +404,9 @@ bool is_value_item(const ObjectRecord& record, std::size_t item) {
 wire::Result restore_record(Object& object, const wire::Command& command,
                             const CommandLimits& limits) {
   const auto record = command.args.size() == 1 ? decode_record(command.args.front()) : std::nullopt;
-  if (!record || record->db != command.db || record->key != command.key) {
+  const bool is_part = record && record->kind == RecordKind::json && record->items.size() > 1;
+  if (!record || record->db != command.db || record->key != command.key ||
+      (is_part && !json::PartPlace::decode(record->items[1]))) {
     return wire::Error{wire::ErrorCode::bad_request,
                        "this is no record of a backup that this node can read; a newer version "
                        "may have written it"};
@@ -387,7 +422,10 @@ wire::Result restore_record(Object& object, const wire::Command& command,
       return value_too_large(bytes, limits);
     }
   }
-  Restore restore(object, *record, (command.number & wire::restore_dry_run) != 0);
+  if (is_part && (command.number & wire::restore_replaces) != 0 && !object.is(ObjectType::json)) {
+    return wire::Error{wire::ErrorCode::wrong_type, "the key holds another type than a document"};
+  }
+  Restore restore(object, *record, command.number);
   if ((command.number & wire::restore_compares) == 0 ||
       object.type() != object_type(record->kind)) {
     return restore.run();

@@ -53,6 +53,7 @@ struct FeatureRules {
   std::string problem;            // why it may not write such data, for people; empty if it may
   bool allows_format_4 = true;    // the cluster has that format, and every member knows it
   std::string level_6_problem{};  // like `problem`, for the types of feature level 6
+  std::string level_7_problem{};  // and for several values of a register in one write
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
@@ -149,6 +150,9 @@ class Transaction {
   [[nodiscard]] bool may_write_format_2();
   // The same for the types of feature level 6. `Object::create` calls it.
   bool may_write_level_6();
+  [[nodiscard]] const std::string& level_7_problem() const {
+    return feature_rules_->level_7_problem;
+  }
   [[nodiscard]] bool may_write_format_4() const { return feature_rules_->allows_format_4; }
   // Where reads of consumer groups start; null: at the first entry. It must outlive the
   // transaction.

@@ -143,6 +143,9 @@ std::optional<FeatureRules> Replicator::new_feature_rules() {
   if (const auto member = member_below(wire::format_2_feature)) {
     rules.problem = must_know("streams, users, functions and TTLs of hash fields", *member);
   }
+  if (const auto member = member_below(wire::call_options_feature)) {
+    rules.level_7_problem = must_know("copies of registers with several values", *member);
+  }
   return rules;
 }
 

@@ -65,6 +65,13 @@ std::deque<wire::Result> decode_results(std::string_view bytes) {
 
 constexpr std::size_t max_answer_bytes = 64u << 20;  // must fit a frame
 
+// True if the first command restores a record, or deletes the key of the record that follows.
+bool is_part_of_restore(std::span<const wire::Command> rest) {
+  const bool replaces = rest.size() > 1 && rest[0].code == wire::CommandCode::del &&
+                        rest[0].db == rest[1].db && rest[0].key == rest[1].key;
+  return rest[replaces ? 1 : 0].code == wire::CommandCode::restore;
+}
+
 }  // namespace
 
 Group::Group(const Store& store, const Limits& limits)
@@ -97,7 +104,7 @@ std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& tran
     memtable_.prefetch_at(i, commands, [](const wire::Command& command) {
       return hash_key(command.db, command.key);
     });
-    if (commands[i].code != wire::CommandCode::restore) {  // every backup must fit every node
+    if (!is_part_of_restore(commands.subspan(i))) {  // every backup must fit every node
       transaction.begin_command();
     }
     wire::Result result = run_command(transaction, commands[i], limits_.commands);

@@ -16,7 +16,9 @@
 #include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/json.h"
+#include "server/replica/objects/json_copy.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/mv_register.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
@@ -31,6 +33,32 @@ using replica::CountedRegister;
 using replica::List;
 using replica::Object;
 using replica::Presence;
+
+namespace {
+
+// A copy of a group has delivered everything before the first entry that the group has not.
+void dump_groups(Object& stream, DumpWriter& dump) {
+  replica::Transaction& tx = stream.transaction();
+  for (const std::string& name : replica::ConsumerGroup::names(stream)) {
+    const replica::ConsumerGroup group(stream, name);
+    if (!tx.charge(name.size())) {
+      return;
+    }
+    dump.add_group(name, group.delivered_upto(),
+                   group.entries_read().value_or(StreamGroup::unknown));
+    for (const auto& consumer : group.consumers()) {
+      if (tx.charge(consumer.name.size())) {
+        dump.add_consumer(consumer.name, ConsumerTimes{consumer.seen_ms, consumer.active_ms});
+      }
+    }
+    group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
+      dump.add_pending(id, entry);
+      return tx.charge(entry.consumer.size());
+    });
+  }
+}
+
+}  // namespace
 
 std::string dump_of(Object object) {
   const ObjectType type = object.type();
@@ -70,14 +98,13 @@ std::string dump_of(Object object) {
                                 add(stream_subkey(id));
                                 add(encode_stream_entry(entry));
                               });
+      dump_groups(object, dump);
       break;
     }
-    case ObjectType::mv_register: {
-      const auto values =
-          mv_values(object.transaction().dotted(object.cell(CellKind::mv_register)));
-      add(values.empty() ? std::string() : values.back());  // the sibling that COPY takes
+    case ObjectType::mv_register:
+      std::ranges::for_each(
+          mv_values(object.transaction().dotted(object.cell(CellKind::mv_register))), add);
       break;
-    }
     case ObjectType::rw_set:
     case ObjectType::dw_flag:
       std::ranges::for_each(replica::RemoveWins(object, type).members(), add);
@@ -152,9 +179,33 @@ std::optional<RestoreOptions> restore_options(const Call& call) {
   return options;
 }
 
+// Call it when the entries of the stream are written.
+void write_groups(Object& target, const Dumped& dumped) {
+  std::optional<replica::ConsumerGroup> group;  // `read_dump` has checked that one comes first
+  for (std::size_t i = dumped.groups_begin + 2; i < dumped.parts.size(); i += 2) {
+    const char kind = dumped.parts[i].front();
+    const std::string_view name = dumped.parts[i].substr(1);
+    const std::string_view payload = dumped.parts[i + 1];
+    if (kind == dumped_group) {
+      const DumpedGroup position = *group_of_dump(payload);
+      group.emplace(target, std::string(name)).create(position.last, position.entries_read);
+    } else if (kind == dumped_pending) {
+      group->keep(stream_id(name), decode_pending_entry(payload));
+    } else if (payload.empty()) {
+      group->see_consumer(name, true);
+    } else {
+      group->put_consumer(name, decode_consumer(payload));
+    }
+  }
+}
+
 void write_dumped(Object& target, const Dumped& dumped) {
   if (dumped.parts.empty()) {
     target.erase();  // every element was masked
+    return;
+  }
+  if (dumped.type == ObjectType::mv_register) {
+    replica::replace_by_register(target, dumped.parts);
     return;
   }
   target.clear_for(dumped.type);
@@ -198,10 +249,11 @@ void write_dumped(Object& target, const Dumped& dumped) {
     case ObjectType::stream: {
       replica::Stream stream(target);
       stream.set_state(*decode_stream_state(parts[1]));  // `read_dump` has checked it
-      for (std::size_t i = 2; i < parts.size(); i += 2) {
+      for (std::size_t i = 2; i < dumped.groups_begin; i += 2) {
         stream.put(stream_id(parts[i]), decode_stream_entry(parts[i + 1]),
                    {.base = Presence::absent});
       }
+      write_groups(target, dumped);
       break;
     }
     case ObjectType::rw_set:
@@ -214,8 +266,6 @@ void write_dumped(Object& target, const Dumped& dumped) {
       tx.assign(target.cell(CellKind::flag), {});
       break;
     case ObjectType::mv_register:
-      tx.assign(target.cell(CellKind::mv_register), parts.front());
-      break;
     case ObjectType::json:  // `restore` writes it, because its text may be invalid
     case ObjectType::bitmap:
     case ObjectType::hyperloglog:
@@ -238,6 +288,11 @@ bool part_fits(const Call& call, const Dumped& dumped, std::size_t i) {
     case ObjectType::json:  // edits may have made it larger than a value
       return true;
     case ObjectType::stream:
+      if (i >= dumped.groups_begin + 2) {
+        return i % 2 == 0 ? call.element_fits(part.substr(1))
+                          : !dumped.parts[i - 1].starts_with(dumped_pending) ||
+                                call.element_fits(decode_pending_entry(part).consumer);
+      }
       return i < 2 || i % 2 == 0 || call.value_fits(stream_value_bytes(part));
     default:
       return call.value_fits(part.size());
@@ -251,24 +306,7 @@ bool fits(const Call& call, const Dumped& dumped) {
       return false;
     }
   }
-  const auto name_fits = [&](const std::string& name) { return call.element_fits(name); };
-  return std::ranges::all_of(dumped.groups, [&](const DumpedGroup& group) {
-    return name_fits(group.name) && std::ranges::all_of(group.consumers, name_fits);
-  });
-}
-
-// Call it when the entries of the stream are written.
-void write_groups(Object& target, const std::vector<DumpedGroup>& groups) {
-  for (const DumpedGroup& dumped : groups) {
-    replica::ConsumerGroup group(target, dumped.name);
-    group.create(dumped.last, dumped.entries_read);
-    for (const std::string& consumer : dumped.consumers) {
-      group.see_consumer(consumer, true);
-    }
-    for (const auto& [id, entry] : dumped.pending) {
-      group.keep(id, entry);
-    }
-  }
+  return true;
 }
 
 void refuse_dump(const Call& call) {
@@ -316,7 +354,6 @@ void restore(Call& call) {
       call.reply.error("ERR Bad data format: " + set.error());
       return;
     }
-    write_groups(target, dumped->groups);
     if (*ttl > 0 && target.exists()) {
       target.expire_at(deadline);
     }

@@ -74,7 +74,7 @@ Edited<bool> set_json(const Call& call, replica::Object& object, const json::Pat
     return std::unexpected(std::string(not_at_root));
   }
   if (!object.exists() || (path.is_root() && mode != merge && mode != if_missing)) {
-    return written(set_document(object, value, replica::JsonWrite::set));
+    return written(set_document(object, value));
   }
   JsonDocument document(call, object);
   const std::vector<json::Node> matches = document.select(path);

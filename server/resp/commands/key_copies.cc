@@ -10,7 +10,9 @@
 #include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/hyperloglog.h"
 #include "server/replica/objects/json.h"
+#include "server/replica/objects/json_copy.h"
 #include "server/replica/objects/list.h"
+#include "server/replica/objects/mv_register.h"
 #include "server/replica/objects/remove_wins.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
@@ -151,8 +153,8 @@ void write_copy(const Object& from, Object& to) {
       break;
     case ObjectType::mv_register: {
       const auto values = mv_values(tx.dotted(from.cell(CellKind::mv_register)));
-      to.clear_for(ObjectType::mv_register);
-      tx.assign(to.cell(CellKind::mv_register), values.empty() ? std::string() : values.back());
+      const std::vector<std::string_view> views(values.begin(), values.end());
+      replica::replace_by_register(to, views);
       break;
     }
     case ObjectType::none:

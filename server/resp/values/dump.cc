@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <span>
 #include <utility>
 
 #include "crdt/entry.h"
@@ -14,6 +15,7 @@ namespace starling::resp {
 namespace {
 
 constexpr std::size_t checksum_bytes = 8;
+constexpr std::size_t dumped_id_bytes = 16;
 constexpr std::uint8_t hash_with_deadlines = 10;  // the type in the dump
 
 std::uint64_t checksum(std::string_view bytes) { return roll_hash(0, bytes); }
@@ -55,16 +57,40 @@ bool are_unique(const Dumped& dumped, std::size_t step) {
   return std::ranges::adjacent_find(names) == names.end();
 }
 
-// True if the state comes first, and then entries with ascending IDs.
-bool is_stream(const Dumped& dumped) {
-  constexpr std::size_t id_size = 16;
-  const auto& parts = dumped.parts;
+// A pair of empty parts stands between the entries of a stream and its groups.
+std::size_t end_of_entries(std::span<const std::string_view> parts) {
+  std::size_t end = 2;
+  while (end < parts.size() && !parts[end].empty()) {
+    end += 2;
+  }
+  return end;
+}
+
+bool are_groups(std::span<const std::string_view> parts) {
+  if (parts.size() < 4 || !parts[1].empty() || !parts[2].starts_with(dumped_group)) {
+    return false;
+  }
   for (std::size_t i = 2; i < parts.size(); i += 2) {
-    if (parts[i].size() != id_size || parts[i] <= parts[i - 2]) {
+    const std::string_view name = parts[i];
+    if (!(name.starts_with(dumped_group) && group_of_dump(parts[i + 1])) &&
+        !name.starts_with(dumped_consumer) &&
+        !(name.starts_with(dumped_pending) && name.size() == 1 + dumped_id_bytes)) {
       return false;
     }
   }
-  return parts.front().empty() && decode_stream_state(parts[1]);
+  return true;
+}
+
+// True if the state comes first, then entries with ascending IDs, and then perhaps groups.
+bool is_stream(const Dumped& dumped) {
+  const std::span parts = dumped.parts;
+  for (std::size_t i = 2; i < dumped.groups_begin; i += 2) {
+    if (parts[i].size() != dumped_id_bytes || parts[i] <= parts[i - 2]) {
+      return false;
+    }
+  }
+  return parts.front().empty() && decode_stream_state(parts[1]) &&
+         (dumped.groups_begin == parts.size() || are_groups(parts.subspan(dumped.groups_begin)));
 }
 
 bool are_scores(const Dumped& dumped) {
@@ -93,6 +119,27 @@ DumpWriter::DumpWriter(ObjectType type, bool has_deadlines) {
 }
 
 void DumpWriter::add(std::string_view part) { put_bytes(bytes_, part); }
+
+void DumpWriter::add_group(std::string_view name, const StreamId& last, std::int64_t entries_read) {
+  if (!std::exchange(has_groups_, true)) {
+    add({});
+    add({});
+  }
+  std::string position = stream_subkey(last);
+  put_signed(position, entries_read);
+  add(std::string(1, dumped_group).append(name));
+  add(position);
+}
+
+void DumpWriter::add_consumer(std::string_view name, const std::optional<ConsumerTimes>& times) {
+  add(std::string(1, dumped_consumer).append(name));
+  add(times ? encode_consumer(*times, true) : std::string());
+}
+
+void DumpWriter::add_pending(const StreamId& id, const PendingEntry& entry) {
+  add(std::string(1, dumped_pending).append(stream_subkey(id)));
+  add(encode_pending_entry(entry));
+}
 
 std::string DumpWriter::finish() {
   put_be(bytes_, checksum(bytes_));
@@ -123,12 +170,13 @@ std::optional<Dumped> read_own_dump(std::string_view bytes) {
   }
   const std::size_t step = parts_of_element(dumped.type) + (dumped.has_deadlines ? 1 : 0);
   const bool single = dumped.type == ObjectType::string || dumped.type == ObjectType::flag ||
-                      dumped.type == ObjectType::mv_register || dumped.type == ObjectType::json;
+                      dumped.type == ObjectType::json;
   const bool may_be_empty = dumped.type == ObjectType::rw_set || dumped.type == ObjectType::dw_flag;
   if (!in.ok() || version != dump_version || step == 0 || (dumped.parts.empty() && !may_be_empty) ||
       dumped.parts.size() % step != 0 || (single && dumped.parts.size() != 1)) {
     return std::nullopt;
   }
+  dumped.groups_begin = dumped.type == ObjectType::stream ? end_of_entries(dumped.parts) : 0;
   const bool by_hash =
       !single && !(dumped.type == ObjectType::list || dumped.type == ObjectType::stream);
   const auto has_name = [](std::string_view part) { return !part.empty(); };
@@ -154,13 +202,21 @@ std::optional<Dumped> read_dump(std::string_view bytes) {
   if (!translated) {
     return std::nullopt;
   }
-  auto kept = std::make_unique<const std::string>(std::move(translated->bytes));
+  auto kept = std::make_unique<const std::string>(std::move(*translated));
   auto dumped = read_own_dump(*kept);
   if (dumped) {
     dumped->bytes = std::move(kept);
-    dumped->groups = std::move(translated->groups);
   }
   return dumped;
+}
+
+std::optional<DumpedGroup> group_of_dump(std::string_view part) {
+  ByteReader in(part);
+  const StreamId last = stream_id(in.take(dumped_id_bytes));
+  const Int128 entries_read = in.signed_varint();
+  return in.complete() && entries_read >= StreamGroup::unknown && entries_read <= INT64_MAX
+             ? std::optional(DumpedGroup{last, static_cast<std::int64_t>(entries_read)})
+             : std::nullopt;
 }
 
 std::string dumped_deadline(std::int64_t unix_ms) {

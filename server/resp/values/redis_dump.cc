@@ -82,6 +82,28 @@ std::optional<std::string> elements(const rdb::Part& part, ObjectType type, std:
   return dump.finish();
 }
 
+template <typename Number>
+Number number_in_command(std::string_view word) {
+  Number number = 0;
+  std::from_chars(word.data(), word.data() + word.size(), number);
+  return number;
+}
+
+// The commands have the words that wire/rdb/stream_value.cc gives them.
+void add_to_groups(const std::vector<std::string>& words, DumpWriter& dump) {
+  const auto id_at = [&](std::size_t i) { return parse_stream_id(words[i]).value_or(StreamId()); };
+  if (words[0] == "XCLAIM") {
+    dump.add_pending(id_at(5), {words[3], number_in_command<std::uint64_t>(words[7]),
+                                number_in_command<std::uint64_t>(words[9])});
+  } else if (words[0] == "XGROUP" && words[1] == "CREATE") {
+    dump.add_group(
+        words[3], id_at(4),
+        words.size() > 7 ? number_in_command<std::int64_t>(words[7]) : StreamGroup::unknown);
+  } else if (words[0] == "XGROUP") {
+    dump.add_consumer(words[4], std::nullopt);
+  }
+}
+
 // The first command of the last part is XSETID with the state: see wire/rdb/stream_value.cc.
 std::optional<std::string> stream(const rdb::Part& part) {
   const auto found = std::ranges::find_if(
@@ -117,6 +139,9 @@ std::optional<std::string> stream(const rdb::Part& part) {
     dump.add(stream_subkey(id));
     dump.add(encode_stream_entry(++number, fields));
   }
+  for (const std::vector<std::string>& words : part.commands) {
+    add_to_groups(words, dump);
+  }
   return dump.finish();
 }
 
@@ -145,30 +170,6 @@ std::optional<std::string> in_own_form(const rdb::Part& part) {
   return stream(part);
 }
 
-template <typename Number>
-Number number_in_command(std::string_view word) {
-  Number number = 0;
-  std::from_chars(word.data(), word.data() + word.size(), number);
-  return number;
-}
-
-// The commands have the words that wire/rdb/stream_value.cc gives them.
-void add_to_groups(const std::vector<std::string>& words, std::vector<DumpedGroup>& groups) {
-  const auto id_at = [&](std::size_t i) { return parse_stream_id(words[i]).value_or(StreamId()); };
-  if (words[0] == "XCLAIM") {
-    groups.back().pending.emplace_back(
-        id_at(5), PendingEntry{words[3], number_in_command<std::uint64_t>(words[7]),
-                               number_in_command<std::uint64_t>(words[9])});
-  } else if (words[0] == "XGROUP" && words[1] == "CREATE") {
-    groups.push_back({.name = words[3],
-                      .last = id_at(4),
-                      .entries_read = words.size() > 7 ? number_in_command<std::int64_t>(words[7])
-                                                       : StreamGroup::unknown});
-  } else if (words[0] == "XGROUP") {
-    groups.back().consumers.push_back(words[4]);
-  }
-}
-
 }  // namespace
 
 std::string foreign_kind_of_redis_dump(std::string_view bytes) {
@@ -181,17 +182,9 @@ std::string foreign_kind_of_redis_dump(std::string_view bytes) {
   return is_good && foreign != rdb::memory_of_producers ? foreign : std::string();
 }
 
-std::optional<TranslatedDump> translate_redis_dump(std::string_view bytes) {
+std::optional<std::string> translate_redis_dump(std::string_view bytes) {
   const auto part = rdb::has_valid_checksum(bytes) ? whole_value(bytes) : std::nullopt;
-  auto own = part ? in_own_form(*part) : std::nullopt;
-  if (!own) {
-    return std::nullopt;
-  }
-  TranslatedDump translated{std::move(*own), {}};
-  for (const std::vector<std::string>& words : part->commands) {
-    add_to_groups(words, translated.groups);
-  }
-  return translated;
+  return part ? in_own_form(*part) : std::nullopt;
 }
 
 }  // namespace starling::resp

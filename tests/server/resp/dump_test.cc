@@ -3,7 +3,9 @@
 #include <cmath>
 #include <limits>
 
+#include "crdt/mv_register.h"
 #include "tests/server/resp/test_server.h"
+#include "wire/json/parse.h"
 
 namespace starling::test {
 namespace {
@@ -145,6 +147,38 @@ TEST_CASE("RESTORE has the limits of the commands that write such a value") {
   CHECK(redis.ask(Words{"RESTORE", "s", "0", set.finish()}).ends_with("the limit is 1048576"));
 }
 
+// With such a key a part ends after a few values.
+TEST_CASE("a document is restored in parts, and an invalid one replaces nothing") {
+  TestServer redis({}, in_small_turns());
+  const std::string key(60'000, 'k');
+  const auto restore = [&](const std::string& text) {
+    resp::DumpWriter dump(ObjectType::json);
+    dump.add(text);
+    return redis.ask(Words{"RESTORE", key, "0", dump.finish(), "REPLACE"});
+  };
+  const std::string rest = R"([1,[2,3,{"z":4,"y\",":[5,6,7,8,9,10],"x":{}}],"],",[],11,12,13]})";
+  const std::string text = R"({"b":0,"a":)" + rest;
+  CHECK(restore(R"( { "b" : 0 , "a" : )" + rest) == "OK");
+  CHECK(redis.ask(Words{"JSON.GET", key}) == "'" + text + "'");
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    const std::string changed = text.substr(0, i) + ',' + text.substr(i);
+    CAPTURE(changed);
+    const bool is_valid = json::parse(changed).has_value();
+    CHECK((restore(changed) == "OK") == is_valid);
+    CHECK(redis.ask(Words{"JSON.GET", key}) == "'" + (is_valid ? changed : text) + "'");
+    REQUIRE(restore(text) == "OK");
+  }
+}
+
+TEST_CASE("a value of a register that looks like packed values stays one value") {
+  TestServer redis;
+  resp::DumpWriter writer(ObjectType::mv_register);
+  writer.add(mv_payload(std::vector<std::string_view>{"a", "b"}));
+  const std::string dump = writer.finish();
+  CHECK(redis.ask(Words{"RESTORE", "k", "0", dump}) == "OK");
+  CHECK(unquoted(redis.ask("DUMP k")) == dump);
+}
+
 // The checksum only detects accidental damage. Forged dumps are refused if their content is
 // invalid.
 TEST_CASE("a dump that somebody made up is refused unless it could be one") {
@@ -168,6 +202,16 @@ TEST_CASE("a dump that somebody made up is refused unless it could be one") {
   CHECK_FALSE(made(ObjectType::sorted_set, {"a", "1"}));
   CHECK_FALSE(made(ObjectType::sorted_set,
                    {"a", resp::dumped_score(std::numeric_limits<double>::quiet_NaN())}));
+  CHECK(made(ObjectType::mv_register, {"a", "b"}));
+  const std::string state = encode_stream_state({});
+  const std::string id = stream_subkey({5, 1});
+  const std::string position = id + '\0';
+  CHECK(made(ObjectType::stream, {"", state, "", "", "gname", position, "cann", "", "p" + id, ""}));
+  CHECK_FALSE(made(ObjectType::stream, {"", state, "", ""}));
+  CHECK_FALSE(made(ObjectType::stream, {"", state, "", "", "cann", ""}));
+  CHECK_FALSE(made(ObjectType::stream, {"", state, "", "", "gname", id}));
+  CHECK_FALSE(made(ObjectType::stream, {"", state, "", "", "gname", position, "p5-1", ""}));
+  CHECK_FALSE(made(ObjectType::stream, {"", state, "", "", "gname", position, "", ""}));
   CHECK_FALSE(made(ObjectType::none, {"a"}));
   CHECK_FALSE(made(static_cast<ObjectType>(99), {"a"}));
 }
