@@ -72,6 +72,7 @@ starling_library(starling_cli
     backup/restore_source.cc
     backup/snapshot_copy.cc
     backup/verification.cc
+    base/document_parts.cc
     base/input.cc
     base/json.cc
     base/key_press.cc
@@ -171,7 +172,7 @@ starling_library(starling_cli
     load/import_options.cc
     load/key_loader.cc
     load/selection.cc
-  DEPS starling_backup_files starling_client starling_echoes starling_migration starling_tls starling_trace_context
+  DEPS starling_backup_files starling_client starling_echoes starling_json starling_migration starling_tls starling_trace_context
     lib::cli11 lib::edit lib::json lib::fmt lib::mosquitto lib::toml)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build

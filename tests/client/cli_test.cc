@@ -223,8 +223,7 @@ TEST_CASE("a line of an export becomes the commands that bring it back") {
         Words{R"({"z":"\"},","a":[{}]})"});
   CHECK(commands(R"({"key":"k","type":"mvreg","value":["a"]})")[0].args == Words{"a"});
   const auto siblings = parse_ndjson(R"({"key":"k","type":"mvreg","value":["a","b"]})", 0);
-  CHECK(siblings->drops_siblings);
-  CHECK(siblings->commands[0].args == Words{"b"});
+  CHECK(siblings->commands[0].args == Words{"b", "a"});
   CHECK(
       commands(R"({"key":"k","type":"zset","value":[["m","0.1"],[{"b64":"/w=="},2],["n","-inf"]]})")
           [0] == Command{CommandCode::zset_add, 0, "k", {"m", "0.1", "\xff", "2", "n", "-inf"}, 0});

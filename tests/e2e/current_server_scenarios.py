@@ -53,7 +53,9 @@ def copies(lab, name, left_out_of):
         }
         for source, words in sources.items():
             flush(here)
-            said = json.loads(a.ok("import", *words, "-o", "json"))
+            done = a.kvctl("import", *words, "-o", "json")
+            check_equal(done.returncode, 7 if left_out_of[source] else 0, f"the exit code after {done.stderr}")
+            said = json.loads(done.stdout)
             check_same(contents(here), there, f"import of the {source}")
             check_equal(set(said["left_out"]), {PENDING, *left_out_of[source]}, f"data that is left out of the {source}")
 
@@ -117,7 +119,7 @@ def follow(lab, name):
             door.run("MULTI", *writes.commands(5), "EXEC", *writes.commands(400), ["SET", "turn", turn])
             eventually(lambda t=turn: here.ok("GET turn") == t, "the import has the writes")
             check_same(contents(a.doors["resp"]), contents(redis.address), f"keys; the import said {follower.said()}")
-        follower.finish()
+        follower.finish(7 if name == REDIS else 0)  # it has arrays
         check("refused" not in follower.said(), follower.said())
         return follower.said()
 

@@ -135,10 +135,10 @@ class Follower:
         eventually(lambda: text in self.said() or self.process.poll() is not None, f"the import says '{text}'", step=0.01)
         check_contains(self.said(), text, "the import")
 
-    def finish(self):
+    def finish(self, exit_code=0):
         """Ctrl-C"""
         self.process.send_signal(signal.SIGINT)
-        check_equal(self.process.wait(30), 0, f"exit code of the import, which said {self.said()!r}")
+        check_equal(self.process.wait(30), exit_code, f"exit code of the import, which said {self.said()!r}")
 
 
 def scenario_a_redis_under_load_moves_over(lab):
@@ -551,7 +551,7 @@ def scenario_changes_with_one_element_that_is_too_large(lab):
         there.hset("hash", mapping={"a": 1, "b": large})
         there.lpush("list", "a", large, "c")
         there.set("text", large)
-        follower.finish()
+        follower.finish(7)
         check_equal((here.hgetall("hash"), here.lrange("list", 0, -1), here.get("text")), ({b"a": b"1"}, [b"c", b"a"], None), "values")
         for command in ("HSET", "LPUSH", "SET"):
             check_contains(follower.said(), f"1 × {command}, refused by the node", "the summary")
@@ -695,7 +695,7 @@ def scenario_transactions_that_the_node_does_not_take_whole(lab):
                 pipe.set(f"large:{i}", b"x" * (2_000_000 if i == 20 else 10))
             pipe.set("end", 1).execute()
         eventually(lambda: here.exists("end"), "all changes are here")
-        follower.finish()
+        follower.finish(7)
         check_contains(follower.said(), "1 × SET, refused by the node: a value has 2000000 bytes", "the reason")
         check_equal((here.dbsize(), here.get("key:7")), (1050, b"300"), "keys here")
 

@@ -35,7 +35,7 @@ def scenario_keys_that_do_not_fit(lab):
         said = json.loads(a.ok("import", "--from-redis", redis.address, "--dry-run", "-o", "json"))
         check_equal((said["keys"], here.dbsize()), (3003, 1), "a dry run")
         said = a.kvctl("import", "--from-redis", redis.address)
-        check_equal(said.returncode, 0, said.stderr)
+        check_equal(said.returncode, 7, said.stderr)
         check_contains(said.stderr, f"imported {wanted} keys; the source has 3003 now", "the summary")
         check_contains(said.stderr, 'the limit is 1048576 (--max-value): "large"', "the reason")
         check_contains(said.stderr, "1 × part of a value, refused by the node", "the part")
@@ -212,10 +212,10 @@ def scenario_lines_that_do_not_fit(lab):
     path.write_text("".join(json.dumps(line) + "\n" for line in lines))
     batch = ["--batch-bytes", "4000000"]  # one for all lines
     said = a.kvctl("import", path, "--session", "one", *batch)
-    check_equal(said.returncode, 0, said.stderr)
+    check_equal(said.returncode, 7, said.stderr)
     check_contains(said.stderr, 'the limit is 1048576 (--max-value): "line 3: large"', "the reason")
     check_contains(said.stderr, "imported 4 lines", "the summary")
-    a.ok("import", path, "--session", "one", *batch)
+    a.fails(7, "import", path, "--session", "one", *batch)
     check_equal([a.ok("get", f"hits:{i}") for i in (1, 2, 4, 5)], ["1", "2", "4", "5"], "counters")
     check_contains(a.fails(7, "import", path, "--strict", *batch), "lines 1 to 5", "the message with --strict")
 
@@ -352,8 +352,8 @@ def scenario_a_session_after_a_mend(lab):
     check_equal(client(a.doors["resp"]).hget("user:1", "name"), b"Ada", "the key of the second run")
     lines.write_text('{"key":"taken","type":"counter","value":1}\n' + '{"key":"n","type":"counter","value":1}\n' * 9)
     client(a.doors["resp"]).sadd("taken", "x")
-    for _ in range(2):
-        a.ok("import", lines, "--session", "two")
+    for exit_code in 7, 0:
+        check_equal(a.kvctl("import", lines, "--session", "two").returncode, exit_code, "the exit code")
         check_equal(a.ok("get", "n"), "9", "the counter")
         taken = client(a.doors["resp"]).type("taken")
         a.ok("del", "taken")

@@ -124,7 +124,7 @@ def scenario_a_new_copy_after_idle_connections_were_closed(lab):
         follower.process.send_signal(signal.SIGCONT)
         follower.await_line("copied 1 keys")
         there.ok(["MSET", "first", "1", "large", "x" * 2_000_000, "last", "3"])
-        follower.finish()
+        follower.finish(7)
         check_contains(follower.said(), '(--max-value): "large"', "the summary")
         check_equal(Door(a.doors["resp"]).ok("MGET first last"), [b"1", b"3"], "the other keys")
 

@@ -9,6 +9,7 @@
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "crdt/deadline.h"
 #include "crdt/run.h"
+#include "wire/restore.h"
 
 namespace starling::backup {
 namespace {
@@ -40,7 +41,7 @@ std::string ConcurrentValues::take(const ObjectRecord& record, std::string_view 
   const ObjectKey object{record.db, record.key};
   if (record.kind == RecordKind::mv_register && record.items.size() > 1) {
     keep(record, {object, {CellKind::mv_register, {}}}, {record.items.begin(), record.items.end()},
-         {record.items[0]});
+         record.items);
     return {};
   }
   if (record.kind != RecordKind::hash) {
@@ -105,16 +106,24 @@ std::string ConcurrentValues::run_of(std::size_t writer, const Value& value) {
 std::optional<cli::Failure> ConcurrentValues::restore() {
   for (const Value& value : std::exchange(taken_, {})) {
     const ObjectKey& object = value.cell.object;
-    const auto missing =
-        session_.client().call<std::int64_t>({.code = CommandCode::restore,
-                                              .db = object.db,
-                                              .key = std::string(object.key.view()),
-                                              .args = {value.record},
-                                              .number = 1});
+    Command restore{CommandCode::restore,
+                    object.db,
+                    std::string(object.key.view()),
+                    {value.record},
+                    wire::restore_dry_run};
+    auto missing = session_.client().call<std::int64_t>(restore);
+    if (!missing && missing.error().code == ErrorCode::too_large) {
+      continue;  // the dry run of the loader has named the key
+    }
+    const bool takes_all = missing && *missing > 1;
+    if (takes_all) {
+      restore.number = 0;
+      missing = session_.client().call<std::int64_t>(std::move(restore));
+    }
     if (!missing) {
       return failure_of(missing.error(), "restore", session_);
     }
-    if (*missing <= 0) {
+    if (takes_all || *missing <= 0) {
       continue;
     }
     Command adopt{.code = CommandCode::adopt};

@@ -18,7 +18,8 @@ namespace starling::backup {
 
 // One writer cannot leave two values in a cell, because its second write replaces the first. So
 // each value is written as an entry of a writer of its own that has seen nothing. The node takes
-// these entries like salvaged ones.
+// these entries like salvaged ones. Since 0.4.0 a node packs the values of a register into one
+// write, which works for strong keys, too.
 class ConcurrentValues {
  public:
   explicit ConcurrentValues(cli::Session& session) : session_(session) {}
@@ -34,7 +35,7 @@ class ConcurrentValues {
 
  private:
   struct Value {
-    std::string record;  // with the first of the values, to ask whether it exists
+    std::string record;  // of a user with the first of the values, to ask whether it exists
     CellKey cell;
     std::int64_t expires_ms = 0;
     std::vector<std::string> values;

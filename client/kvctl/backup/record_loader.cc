@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/snapshot_copy.h"
+#include "client/kvctl/base/document_parts.h"
 #include "client/kvctl/base/terminal.h"
 #include "crdt/internal_db.h"
 #include "wire/restore.h"
@@ -33,10 +34,18 @@ Options retrying_options(const cli::Session& session) {
 
 // About the bytes that the record takes in an entry of the log. Each op there repeats the key.
 std::size_t entry_bytes(const ObjectRecord& record, std::string_view encoded) {
+  if (record.kind == RecordKind::json) {
+    return json::entry_bytes_of_document(record.items.front(), record.key.size());
+  }
   const std::size_t group =
       record.kind == RecordKind::stream_group ? record.items.front().size() : 0;
   return encoded.size() +
          (record.key.size() + group) * std::max<std::size_t>(1, record.items.size()) + 32;
+}
+
+// True if the node would take the other keys.
+bool is_about_record(const Error& error) {
+  return error.code == ErrorCode::too_large || error.code == ErrorCode::bad_request;
 }
 
 wire::RecordComparison comparison_in(const Value& answer) {
@@ -73,6 +82,9 @@ RecordLoader::RecordLoader(cli::Session& session, OnKey on_key)
 
 bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes, std::int64_t flags,
                        bool replaces) {
+  if (record.kind == RecordKind::json && add_in_parts(record, flags, replaces)) {
+    return !failure_;
+  }
   const ObjectKey key{record.db, record.key};
   const bool is_first = std::exchange(last_added_, key) != key;
   if (is_first && replaces) {
@@ -94,6 +106,50 @@ bool RecordLoader::add(const ObjectRecord& record, std::string_view bytes, std::
   return !failure_;
 }
 
+// The first part stands for the document in a comparison and in the outcome. It also tells whether
+// the others are wanted, as after an interrupted restore.
+bool RecordLoader::add_in_parts(const ObjectRecord& record, std::int64_t flags, bool replaces) {
+  const auto parts = json::split_document(record.items.front(), record.key.size());
+  if (parts.empty() || finish()) {
+    return !parts.empty();
+  }
+  const bool writes = (flags & wire::restore_dry_run) == 0;
+  const Part whole{record.db, std::string(record.key), record.kind, true, writes, replaces};
+  const auto ask = [&](const json::Part& part, std::int64_t part_flags, bool deletes = false) {
+    std::vector<Command> commands(deletes ? 1 : 0, {CommandCode::del, whole.db, whole.key});
+    commands.push_back(cli::part_command(whole.db, whole.key, part, part_flags, record.expires_ms));
+    auto reply = node_.ask(std::move(commands));
+    return reply ? Result<Value>(std::move(reply->values.back())) : std::unexpected(reply.error());
+  };
+  auto answer = ask(parts.front(), flags, replaces);
+  if (!answer && answer.error().code == ErrorCode::bad_request) {
+    return false;  // the node is older than 0.4.0
+  }
+  Value outcome = answer.value_or(Value());
+  const bool continues = writes && comparison_in(outcome).result > 0;
+  bool is_whole = true;
+  for (std::size_t i = 1; continues && answer && is_whole && i < parts.size(); ++i) {
+    answer = ask(parts[i], 0);
+    const std::int64_t result = comparison_in(answer.value_or(Value())).result;
+    is_whole = result > 0;
+    outcome = result == wire::restore_expired ? Value(result) : std::move(outcome);
+  }
+  if (continues && answer && std::holds_alternative<std::string>(outcome)) {
+    answer =
+        ask(parts.front(), flags | wire::restore_dry_run);  // of a document that was unfinished
+    wire::RecordComparison now = comparison_in(answer.value_or(Value()));
+    now.result = 1;
+    outcome = now.encode();
+  }
+  if (!answer) {
+    refuse(whole, answer.error());
+    return true;
+  }
+  count(whole, outcome);
+  outcome_->is_cut_short = !is_whole;
+  return true;
+}
+
 // If the node is busy, the client sends a request again later, perhaps after a newer one. So two
 // requests with the same key are never under way together.
 void RecordLoader::send() {
@@ -112,7 +168,7 @@ void RecordLoader::send() {
   if (failure_) {
     return;
   }
-  auto reply = node_.start(std::exchange(request.commands, {}));
+  auto reply = node_.start(request.commands);
   under_way_.push_back({std::move(request), std::move(reply)});
 }
 
@@ -122,22 +178,46 @@ void RecordLoader::settle() {
   const auto reply = node_.await(oldest.reply);
   const std::vector<Part>& parts = oldest.request.parts;
   if (!reply) {
-    if (!failure_) {
-      failure_ = failure_of(reply.error(), "restore", session_, node_.is_greeted());
-      if (reply.error().code != ErrorCode::unsupported) {
-        failure_->what = fmt::format("restore: in the batch of keys from \"{}\" to \"{}\": {}",
-                                     cli::escaped_key(parts.front().key),
-                                     cli::escaped_key(parts.back().key), reply.error().message);
-        failure_->advice += failure_->advice.empty() ? "" : "; ";
-        failure_->advice += "run the same command again: it resumes where it stopped";
-      }
-    }
+    is_about_record(reply.error()) ? send_apart(oldest.request)
+                                   : fail(parts.front(), parts.back(), reply.error());
     return;
   }
   for (const Part& part : parts) {
     if (part.command < reply->values.size()) {
       count(part, reply->values[part.command]);
     }
+  }
+}
+
+void RecordLoader::send_apart(const Request& request) {
+  auto begin = request.commands.begin();
+  for (auto part = request.parts.begin(); part != request.parts.end() && !failure_; ++part) {
+    const auto end = request.commands.begin() + static_cast<std::ptrdiff_t>(part->command) + 1;
+    const auto reply = node_.ask(std::vector<Command>(std::exchange(begin, end), end));
+    reply ? count(*part, reply->values.back()) : refuse(*part, reply.error());
+  }
+}
+
+void RecordLoader::refuse(const Part& part, const Error& error) {
+  if (!is_about_record(error) || is_internal(part.db, part.key)) {
+    fail(part, part, error);
+    return;
+  }
+  count(part, std::int64_t{0});
+  outcome_->refusal = error.message;
+}
+
+void RecordLoader::fail(const Part& first, const Part& last, const Error& error) {
+  if (failure_) {
+    return;
+  }
+  failure_ = failure_of(error, "restore", session_, node_.is_greeted());
+  if (error.code != ErrorCode::unsupported) {
+    failure_->what =
+        fmt::format("restore: in the batch of keys from \"{}\" to \"{}\": {}",
+                    cli::escaped_key(first.key), cli::escaped_key(last.key), error.message);
+    failure_->advice += failure_->advice.empty() ? "" : "; ";
+    failure_->advice += "run the same command again: it resumes where it stopped";
   }
 }
 
@@ -151,12 +231,15 @@ void RecordLoader::count(const Part& part, const Value& answer) {
                 .is_compared = std::holds_alternative<std::string>(answer),
                 .has_expired = true,
                 .has_other_ttl = found.has_other_ttl,
+                .is_document = part.kind == RecordKind::json,
                 .added = found.size};
   }
   KeyOutcome& key = *outcome_;
   if (found.result > 0) {
     key.is_written = true;
-    key.restored += part.kind == RecordKind::stream_state ? 0 : found.result;
+    key.restored += part.kind == RecordKind::stream_state  ? 0
+                    : part.kind == RecordKind::mv_register ? 1
+                                                           : found.result;
   } else {
     key.missing += found.missing;
   }

@@ -31,11 +31,13 @@ struct KeyOutcome {
   bool has_expired = false;
   bool is_written = false;
   std::int64_t restored = 0;
+  std::string refusal{};  // why the node has not taken the key, or a part of it
 
   // The differences from the backup that are left.
   bool has_other_type = false;
   bool has_other_ttl = false;
-  bool is_cut_short = false;  // a list that somebody changed between two of its parts
+  bool is_cut_short = false;  // a list or document that somebody changed between two parts
+  bool is_document = false;
   std::int64_t missing = 0;
   std::int64_t changed = 0;
   std::int64_t added = 0;
@@ -46,7 +48,8 @@ struct KeyOutcome {
   }
 };
 
-// Sends several atomic requests at a time. The parts of one key follow each other.
+// Sends several atomic requests at a time. The parts of one key follow each other. If the node
+// refuses a request because of its data, the loader sends its records one by one.
 class RecordLoader {
  public:
   using OnKey = std::function<void(const KeyOutcome&)>;
@@ -85,8 +88,13 @@ class RecordLoader {
     Request request;
     std::future<Result<Reply>> reply;
   };
+  // False if the document has to be sent whole.
+  bool add_in_parts(const ObjectRecord& record, std::int64_t flags, bool replaces);
   void send();
   void settle();
+  void send_apart(const Request& request);
+  void refuse(const Part& part, const Error& error);
+  void fail(const Part& first, const Part& last, const Error& error);
   void count(const Part& part, const Value& answer);
   void end_key();
 

@@ -174,7 +174,7 @@ class RestoreRun {
   void on_key(const KeyOutcome& key) {
     if (!is_planning_) {
       report_.add(key);
-    } else if (key.differs()) {
+    } else if (key.differs() && key.refusal.empty()) {
       to_replace_.insert({key.db, key.key});
     }
   }
@@ -418,8 +418,7 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
           shards ? restore_shards(*shards, call, *sources, report) : shards.error()) {
     return fail(globals, *failure);
   }
-  report.finish(sources->file);
-  return cli::exit_ok;
+  return report.finish(sources->file);
 }
 
 }  // namespace starling::backup

@@ -19,6 +19,8 @@ std::string key_label(const KeyOutcome& key) {
   return cli::escaped(key.key) + (key.db == 0 ? "" : fmt::format("  (database {})", key.db));
 }
 
+std::string_view erase_progress() { return cli::stderr_is_terminal() ? "\r\x1b[K" : ""; }
+
 // "1999 missing, 1 changed, different TTL"
 std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
   std::vector<std::string> parts;
@@ -28,9 +30,11 @@ std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
       parts.push_back(fmt::format("{} {}", count, word));
     }
   }
-  for (const auto& [holds, words] : {std::pair(key.has_other_type, "another type"),
-                                     {key.has_other_ttl, "different TTL"},
-                                     {key.is_cut_short, "only a first part of the saved list"}}) {
+  for (const auto& [holds, words] :
+       {std::pair(key.has_other_type, "another type"),
+        {key.has_other_ttl, "different TTL"},
+        {key.is_cut_short, key.is_document ? "only a first part of the saved document"
+                                           : "only a first part of the saved list"}}) {
     if (holds) {
       parts.emplace_back(words);
     }
@@ -41,6 +45,13 @@ std::string difference_text(const KeyOutcome& key, std::int64_t missing) {
 }  // namespace
 
 void RestoreReport::add(const KeyOutcome& key) {
+  if (!key.refusal.empty()) {
+    ++refused_;
+    cli::flush_output();
+    fmt::print(stderr, "{}refused: {}: {}\n", erase_progress(), key_label(key),
+               cli::escaped(key.refusal));
+    return;
+  }
   const bool would_replace = is_dry_run_ && replaces_ && key.differs();
   if (is_dry_run_ && (key.is_written || would_replace)) {
     print_key(key);
@@ -98,16 +109,16 @@ void RestoreReport::add_difference(const KeyOutcome& key) {
         key.added, key.has_other_type, key.has_other_ttl);
   } else {
     cli::flush_output();
-    const std::string_view erase_progress = cli::stderr_is_terminal() ? "\r\x1b[K" : "";
-    fmt::print(stderr, "{}differs: {}: {}\n", erase_progress, key_label(key),
+    fmt::print(stderr, "{}differs: {}: {}\n", erase_progress(), key_label(key),
                difference_text(key, missing));
   }
 }
 
-void RestoreReport::finish(const std::string& file) const {
+int RestoreReport::finish(const std::string& file) const {
   cli::flush_output();
   print_cluster_changes();
   globals_.json ? print_json(file) : print_summary();
+  return refused_ == 0 ? cli::exit_ok : cli::exit_refused;
 }
 
 void RestoreReport::print_cluster_changes() const {
@@ -144,6 +155,7 @@ void RestoreReport::print_json(const std::string& file) const {
                                             {"different", different_},
                                             {"other_type", other_type_},
                                             {"cut_short", cut_short_},
+                                            {"refused", refused_},
                                             {"file", file},
                                             {"scripts", changes_.scripts.size()},
                                             {"libraries", changes_.libraries},
@@ -163,6 +175,7 @@ void RestoreReport::print_summary() const {
   append(unchanged_, "unchanged");
   append(expired_, "have expired (--ignore-ttl restores them)");
   append(different_, "stay different from the backup (--replace overwrites them)");
+  append(refused_, "were refused by the node (named above; remove the cause and restore again)");
   fmt::print(stderr, "{}\n", text);
 }
 

@@ -18,7 +18,8 @@ class RestoreReport {
   void add(const KeyOutcome& key);
   void add(const ClusterChanges& changes);
   void note_other_cluster();
-  void finish(const std::string& file) const;
+  // Returns the exit code.
+  [[nodiscard]] int finish(const std::string& file) const;
 
  private:
   void print_key(const KeyOutcome& key) const;
@@ -37,6 +38,7 @@ class RestoreReport {
   std::uint64_t replaced_ = 0;
   std::uint64_t unchanged_ = 0;
   std::uint64_t expired_ = 0;
+  std::uint64_t refused_ = 0;
   std::uint64_t different_ = 0;
   std::uint64_t other_type_ = 0;  // among the different ones
   std::uint64_t cut_short_ = 0;   // likewise

@@ -35,6 +35,11 @@ Result<void> CopySides::write(const std::vector<RedisCommand>& commands) const {
   return replies ? Result<void>() : std::unexpected(replies.error());
 }
 
+bool is_about_key(const Error& error) {
+  return error.code == ErrorCode::too_large ||
+         (error.code == ErrorCode::bad_request && error.reason == ErrorReason::none);
+}
+
 Result<std::vector<starling::RedisReply>> read_replies(Watch& side,
                                                        const std::vector<RedisCommand>& commands) {
   return all_replies(side.run(commands), commands);

@@ -27,6 +27,8 @@ struct CopySides {
   [[nodiscard]] Result<void> write(const std::vector<RedisCommand>& commands) const;
 };
 
+// True for a limit or a refusal that concerns one key, so that other keys can still be copied.
+[[nodiscard]] bool is_about_key(const Error& error);
 // Fails if one of the commands does.
 [[nodiscard]] Result<std::vector<starling::RedisReply>> read_replies(
     Watch& side, const std::vector<RedisCommand>& commands);

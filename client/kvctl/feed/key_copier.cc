@@ -1,6 +1,7 @@
 #include "client/kvctl/feed/key_copier.h"
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -87,13 +88,14 @@ std::vector<RedisCommand> whole_writes(const std::string& key, const KeyState& s
            "REPLACE"}};
 }
 
-// Dumps compare many small keys in one round trip. A large key usually differs in few parts.
+// Dumps compare many small keys in one round trip. A large key usually differs in few parts. A
+// target may take a dump that it has no memory to give, and would then get it again and again.
 bool goes_in_parts(const KeyState& source, const KeyState& target, CopyMode mode) {
   constexpr std::size_t large_bytes = 1u << 20;
   const bool merges = mode == CopyMode::complete && source.type == target.type;
-  return has_parts(source.type) &&
-         (!source.dump ||
-          (source.dump != target.dump && (merges || source.dump->size() > large_bytes)));
+  const bool has_dumps = source.dump && (target.dump || source.type != target.type);
+  return has_parts(source.type) && (!has_dumps || (source.dump != target.dump &&
+                                                   (merges || source.dump->size() > large_bytes)));
 }
 
 Result<void> copy_in_parts(const CopySides& sides, const std::string& key, const KeyState& source,
@@ -166,6 +168,10 @@ Result<void> copy_changes(const CopySides& sides, std::span<const KeyChange> cha
     std::ranges::move(writes, std::back_inserter(commands));
   }
   const auto replies = sides.try_write(commands);
+  if (!replies && is_about_key(replies.error())) {
+    std::ranges::transform(changes, std::inserter(unsettled, unsettled.end()), &KeyChange::key);
+    return {};
+  }
   if (!replies) {
     return std::unexpected(replies.error());
   }
@@ -177,19 +183,27 @@ Result<void> copy_changes(const CopySides& sides, std::span<const KeyChange> cha
   return {};
 }
 
-Result<void> copy_keys(const CopySides& sides, const std::set<std::string>& keys, CopyMode mode) {
+Result<RefusedKeys> copy_keys(const CopySides& sides, const std::set<std::string>& keys,
+                              CopyMode mode) {
   const std::vector<std::string> all(keys.begin(), keys.end());
+  RefusedKeys refused;
   std::size_t step = 64;
   for (std::span<const std::string> rest = all; !rest.empty();) {
     const auto some = rest.first(std::min(step, rest.size()));
-    auto copied = copy_some(sides, some, mode);
-    if (copied) {
-      rest = rest.subspan(some.size());
-    } else if (copied.error().code != ErrorCode::too_large || std::exchange(step, 1) == 1) {
-      return copied;
+    const auto copied = copy_some(sides, some, mode);
+    if (!copied && !is_about_key(copied.error())) {
+      return std::unexpected(copied.error());
     }
+    if (!copied && some.size() > 1) {
+      step = 1;
+      continue;
+    }
+    if (!copied) {
+      refused.emplace(some.front(), copied.error().message);
+    }
+    rest = rest.subspan(some.size());
   }
-  return {};
+  return refused;
 }
 
 }  // namespace starling::cli

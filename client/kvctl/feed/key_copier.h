@@ -2,6 +2,7 @@
 // be repeated.
 #pragma once
 
+#include <map>
 #include <set>
 #include <span>
 #include <string>
@@ -14,8 +15,10 @@ namespace starling::cli {
 // that is not enough.
 [[nodiscard]] Result<void> copy_changes(const CopySides& sides, std::span<const KeyChange> changes,
                                         std::set<std::string>& unsettled);
-// Compares whole keys, and writes those that differ.
-[[nodiscard]] Result<void> copy_keys(const CopySides& sides, const std::set<std::string>& keys,
-                                     CopyMode mode);
+// The keys that a side has refused to read or to write, with the reasons.
+using RefusedKeys = std::map<std::string, std::string>;
+// Compares whole keys, and writes those that differ. A refused key does not stop the others.
+[[nodiscard]] Result<RefusedKeys> copy_keys(const CopySides& sides,
+                                            const std::set<std::string>& keys, CopyMode mode);
 
 }  // namespace starling::cli

@@ -8,6 +8,7 @@
 #include <span>
 #include <utility>
 
+#include "client/kvctl/base/document_parts.h"
 #include "client/kvctl/feed/echoes.h"
 
 namespace starling::cli {
@@ -46,13 +47,16 @@ Result<void> copy_pages(const std::function<Result<bool>(std::size_t)>& copy_pag
       return {};
     }
     if (!is_last) {
-      const ErrorCode code = is_last.error().code;
-      if (count == 1 || (code != ErrorCode::too_large && code != ErrorCode::bad_request)) {
+      if (count == 1 || !is_about_key(is_last.error())) {
         return std::unexpected(is_last.error());
       }
       count /= 16;
     }
   }
+}
+
+Error gone_after_write(const RedisCommand& read) {
+  return error_of_command(read, {ErrorCode::behind, "a value is gone after its write"});
 }
 
 // No cursor covers a native write until a read through the watch has found it.
@@ -65,8 +69,7 @@ Result<void> write_native(const CopySides& sides, std::vector<Command> writes,
     return std::unexpected(found.error());
   }
   if (!std::ranges::all_of(*found, shows_write)) {
-    return std::unexpected(
-        error_of_command(reads.front(), {ErrorCode::behind, "a value is gone after its write"}));
+    return std::unexpected(gone_after_write(reads.front()));
   }
   return {};
 }
@@ -327,24 +330,44 @@ Result<void> copy_remove_wins_set(const KeyCopy& copy) {
   return removed ? write_each("CRDT.RWADD", source, target) : removed;
 }
 
-// Only the native command takes a document that has grown beyond --max-value.
-Result<void> copy_document(const KeyCopy& copy) {
-  const RedisCommand get{"JSON.GET", copy.key};
-  const auto documents = read_both(copy.sides, get);
-  if (!documents) {
-    return std::unexpected(documents.error());
+// A document that the target cannot read within its --command-memory is compared by the node.
+Result<bool> target_holds(const KeyCopy& copy, const std::string& document) {
+  const auto present = read_replies(copy.sides.target, {{"JSON.GET", copy.key}});
+  if (present) {
+    return present->front().text() == document;
   }
-  const auto source = (*documents)[0].text();
-  const auto target = (*documents)[1].text();
-  if (!source || source == target || (target && copy.mode == CopyMode::complete)) {
+  return is_about_key(present.error())
+             ? holds_document(copy.sides.target_client, copy.sides.db, copy.key, document)
+             : std::unexpected(present.error());
+}
+
+// Only native commands take a document that has grown beyond --max-value.
+Result<void> copy_document(const KeyCopy& copy) {
+  const auto read = read_replies(copy.sides.source, {{"JSON.GET", copy.key}});
+  const auto exists = read ? read_replies(copy.sides.target, {{"EXISTS", copy.key}}) : read;
+  if (!exists) {
+    return std::unexpected(exists.error());
+  }
+  const auto source = read->front().text();
+  if (!source || (copy.mode == CopyMode::complete && exists->front().number() != 0)) {
     return {};
   }
-  if (auto allowed = copy.sides.before_write(); !allowed) {
-    return allowed;
+  auto is_equal = target_holds(copy, *source);
+  if (is_equal && !*is_equal) {
+    if (auto allowed = copy.sides.before_write(); !allowed) {
+      return allowed;
+    }
+    const auto written =
+        start_in_parts(copy.sides.target_client,
+                       {{CommandCode::json_set, copy.sides.db, copy.key, {*source}}},
+                       {.retry_elsewhere = true})
+            .get();
+    is_equal = written ? target_holds(copy, *source) : std::unexpected(written.error());
   }
-  return write_native(copy.sides, {{CommandCode::json_set, copy.sides.db, copy.key, {*source}}},
-                      {get},
-                      [&](const starling::RedisReply& found) { return found.text() == source; });
+  if (!is_equal) {
+    return std::unexpected(is_equal.error());
+  }
+  return *is_equal ? Result<void>() : std::unexpected(gone_after_write({"JSON.GET", copy.key}));
 }
 
 using PartCopier = Result<void> (*)(const KeyCopy&);

@@ -1,5 +1,6 @@
 // kvctl mirror: its options, and a thread for each prefix.
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <expected>
 #include <string>
@@ -87,17 +88,22 @@ int run_mirror(Session& session, const Invocation& call) {
   if (!of_hub) {
     return fail(globals, usage_failure("mirror: " + of_hub.error(), "kvctl help mirror"));
   }
+  std::atomic<int> exit = exit_ok;
   std::vector<std::jthread> threads;
   for (MirrorPlan& plan : *plans) {
     plan.edge = session.client_options();
     plan.hub = Session(*of_hub).client_options();
-    threads.emplace_back([&globals, &plan] {
-      if (const auto failure = mirror_prefix(globals, plan)) {
+    threads.emplace_back([&globals, &plan, &exit] {
+      const auto failure = mirror_prefix(globals, plan);
+      if (failure && failure->code == keys_refused) {
+        exit = fail(globals, *failure);  // the other prefixes continue
+      } else if (failure) {
         exit_with(globals, *failure);
       }
     });
   }
-  return exit_ok;
+  threads.clear();
+  return exit;
 }
 
 }  // namespace starling::cli

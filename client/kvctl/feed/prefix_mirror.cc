@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <thread>
 #include <utility>
 
@@ -9,7 +10,6 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/feed/key_copier.h"
 
 namespace starling::cli {
 namespace {
@@ -88,7 +88,9 @@ PrefixMirror::PrefixMirror(const Globals& globals, const MirrorPlan& plan, Outag
       outage_(outage),
       subject_(mirror_subject(plan)),
       state_key_(
-          fmt::format("{}{}:{}", mirror_state_prefix, plan.is_up ? "up" : "down", plan.prefix)) {}
+          fmt::format("{}{}:{}", mirror_state_prefix, plan.is_up ? "up" : "down", plan.prefix)),
+      refused_key_(fmt::format("{}refused:{}:{}", mirror_state_prefix, plan.is_up ? "up" : "down",
+                               plan.prefix)) {}
 
 Watch PrefixMirror::watch(Client& side, std::string cursor) const {
   return side.watch({.prefix = plan_.prefix, .db = globals_.db, .cursor = std::move(cursor)});
@@ -96,11 +98,20 @@ Watch PrefixMirror::watch(Client& side, std::string cursor) const {
 
 Result<void> PrefixMirror::follow(bool is_new) {
   auto state = check_edge();
+  state = state ? load_refused() : state;
   if (state) {
     state = is_new ? begin() : resume();
   }
   while (state && !(plan_.is_once && is_idle_)) {
     state = round();
+  }
+  if (state && !refused_.empty()) {
+    refusal_ = {exit_refused,
+                std::string(keys_refused),
+                fmt::format("{}: keys that were not copied: {}", subject_, refused_.size()),
+                {},
+                "they exceed a limit of one side, as named above",
+                "raise that limit or shrink these keys, and run the mirror again"};
   }
   return state;
 }
@@ -213,8 +224,16 @@ Result<void> PrefixMirror::adopt() {
     is_synced = take_marks(*changes, KeyChange::Kind::synced) > 0;
     std::set<std::string> keys;
     std::ranges::transform(*changes, std::inserter(keys, keys.end()), &KeyChange::key);
-    if (auto completed = copy_keys(sides, keys, CopyMode::complete); !completed) {
-      return completed;
+    const auto refused = copy_keys(sides, keys, CopyMode::complete);
+    if (!refused) {
+      return std::unexpected(refused.error());
+    }
+    if (!refused->empty()) {
+      return refuse(
+          fmt::format("the edge cannot adopt {}: {}", escaped_key(refused->begin()->first),
+                      escaped(refused->begin()->second)),
+          "the mirror would then delete this key at the hub",
+          "raise the limit at the edge, or shrink the key");
     }
   }
   return {};
@@ -299,8 +318,60 @@ Result<void> PrefixMirror::settle(Changes of_owner, std::set<std::string> unsett
   }
   echoes_.expect(of_owner);
   const CopySides sides{owner_, copy_, copy_client_, globals_.db, [this] { return check_state(); }};
+  if (const auto now = std::chrono::steady_clock::now(); now >= retry_at_) {
+    retry_at_ = now + 1min;
+    std::ranges::copy(std::views::keys(refused_), std::inserter(unsettled, unsettled.end()));
+  }
+  for (const KeyChange& change : of_owner) {
+    if (change.kind != KeyChange::Kind::put && refused_.contains(change.key)) {
+      unsettled.insert(change.key);  // it may have become small enough
+    }
+  }
   const auto copied = copy_changes(sides, of_owner, unsettled);
-  return copied ? copy_keys(sides, unsettled, CopyMode::equalize) : copied;
+  const auto refused =
+      copied ? copy_keys(sides, unsettled, CopyMode::equalize) : std::unexpected(copied.error());
+  return refused ? note_refused(unsettled, *refused) : std::unexpected(refused.error());
+}
+
+// ---------------------------------------------------------------- refused keys
+
+// The cursors pass a refused key, so only this set brings it back.
+Result<void> PrefixMirror::load_refused() {
+  const auto exists = edge_.exists(refused_key_, globals_.db);
+  if (!exists || !*exists) {
+    return exists ? Result<void>() : std::unexpected(exists.error());
+  }
+  const auto keys = edge_.command({"SMEMBERS", refused_key_}, globals_.db);
+  if (!keys) {
+    return std::unexpected(keys.error());
+  }
+  for (const starling::RedisReply& key : keys->list()) {
+    refused_.emplace(key.text().value_or(""), "");
+  }
+  return {};
+}
+
+Result<void> PrefixMirror::note_refused(const std::set<std::string>& compared,
+                                        const RefusedKeys& refused) {
+  for (const std::string& key : compared) {
+    const auto now = refused.find(key);
+    const bool is_refused = now != refused.end();
+    if (is_refused != refused_.contains(key)) {
+      const auto noted =
+          edge_.command({is_refused ? "SADD" : "SREM", refused_key_, key}, globals_.db);
+      if (!noted) {
+        return std::unexpected(noted.error());
+      }
+    }
+    if (is_refused && std::exchange(refused_[key], now->second) != now->second) {
+      print_note(globals_, subject_,
+                 fmt::format("cannot copy {}: {}; the other keys follow", escaped_key(key),
+                             escaped(now->second)));
+    } else if (!is_refused && refused_.erase(key) > 0) {
+      print_note(globals_, subject_, escaped_key(key) + " is copied now");
+    }
+  }
+  return {};
 }
 
 // ---------------------------------------------------------------- the cursors

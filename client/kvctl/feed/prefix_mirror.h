@@ -12,6 +12,7 @@
 #include <starling/client.h>
 
 #include "client/kvctl/feed/echoes.h"
+#include "client/kvctl/feed/key_copier.h"
 #include "client/kvctl/feed/service.h"
 
 namespace starling::cli {
@@ -30,6 +31,9 @@ struct MirrorPlan {
   Options hub{};
 };
 
+// The code of the failure of a mirror with `is_once` that has copied all keys but the refused ones.
+inline constexpr std::string_view keys_refused = "keys_refused";
+
 // Returns only with `is_once`, or after a failure that no retry removes.
 [[nodiscard]] std::optional<Failure> mirror_prefix(const Globals& globals, const MirrorPlan& plan);
 
@@ -44,7 +48,8 @@ class PrefixMirror {
 
   // With `is_new` the stored cursors are ignored.
   [[nodiscard]] Result<void> follow(bool is_new);
-  // The reason of an error of `follow`, if the mirror must not begin.
+  // The reason of an error of `follow`, if the mirror must not begin. After its end, the
+  // failure for refused keys.
   [[nodiscard]] const std::optional<Failure>& refusal() const { return refusal_; }
   [[nodiscard]] bool has_begun() const { return has_begun_; }
 
@@ -68,6 +73,9 @@ class PrefixMirror {
   [[nodiscard]] Result<void> round();
   [[nodiscard]] Result<CopyChanges> gather_copy();
   [[nodiscard]] Result<void> settle(Changes of_owner, std::set<std::string> unsettled);
+  [[nodiscard]] Result<void> load_refused();
+  [[nodiscard]] Result<void> note_refused(const std::set<std::string>& compared,
+                                          const RefusedKeys& refused);
   [[nodiscard]] Result<void> store_cursors();
   [[nodiscard]] Result<void> check_state();
   [[nodiscard]] Watch watch(Client& side, std::string cursor = {}) const;
@@ -77,6 +85,7 @@ class PrefixMirror {
   Outage& outage_;
   const std::string subject_;  // for messages
   const std::string state_key_;
+  const std::string refused_key_;  // a set at the edge, which outlasts a restart
   Client edge_{plan_.edge};
   Client hub_{plan_.hub};
   Client& owner_client_ = plan_.is_up ? edge_ : hub_;
@@ -89,6 +98,8 @@ class PrefixMirror {
   bool is_idle_ = false;
   std::chrono::steady_clock::time_point stored_at_;
   Echoes echoes_;
+  RefusedKeys refused_;  // the reason is empty until this mirror has tried the key
+  std::chrono::steady_clock::time_point retry_at_;
 };
 
 }  // namespace starling::cli

@@ -88,7 +88,7 @@ int FollowReport::finish() {
                    ? "all that the source had is here"
                    : "all that the source had is here, except for the data listed below");
   }
-  return report(globals_, {.keys = all.keys, .left_out = all.left_out});
+  return report(globals_, options_, {.keys = all.keys, .left_out = all.left_out});
 }
 
 }  // namespace starling::cli

@@ -227,7 +227,24 @@ std::optional<Failure> strict_failure(const ImportOptions& options,
 
 int report(const Globals& globals, const ImportOptions& options, const Summary& summary) {
   const auto failure = strict_failure(options, summary.left_out);
-  return failure ? fail(globals, *failure) : report(globals, summary);
+  if (failure) {
+    return fail(globals, *failure);
+  }
+  (void)report(globals, summary);
+  return exit_after(globals, summary.left_out);
+}
+
+int exit_after(const Globals& globals, const migration::LeftOut& left_out) {
+  const auto is_unwritten = [](const auto& kind) {
+    return migration::LeftOut::is_unwritten(kind.first);
+  };
+  if (std::ranges::none_of(left_out.kinds(), is_unwritten)) {
+    return exit_ok;
+  }
+  if (globals.json) {  // which has only the numbers
+    print_left_out(left_out);
+  }
+  return exit_refused;
 }
 
 int report(const Globals& globals, const Summary& summary) {

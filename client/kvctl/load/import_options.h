@@ -78,6 +78,8 @@ inline constexpr const char* expired_key = "key whose time is over";  // is no l
 inline constexpr const char* refused_earlier =
     "refusal in an earlier run, perhaps of a key that this run counts, too; an import without "
     "--journal names all";
+// The exit code of an import that has come to its end: not 0 if a key was not written.
+[[nodiscard]] int exit_after(const Globals& globals, const migration::LeftOut& left_out);
 void print_left_out(const migration::LeftOut& left_out);                // a line for each reason
 [[nodiscard]] std::string json_of(const migration::LeftOut& left_out);  // "left_out":{"reason":2}
 

@@ -9,6 +9,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/document_parts.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/replication/change.h"
@@ -264,7 +265,7 @@ void KeyLoader::send() {
   names_.insert(batch.names.begin(), batch.names.end());
   PackedCommands copy(batch.commands, batch.bytes);
   batch_.commands.reserve(batch.commands.size());
-  auto reply = client_.start(std::move(batch.commands));
+  auto reply = start_in_parts(client_, std::move(batch.commands));
   under_way_.push_back({std::move(batch), std::move(copy), std::move(reply)});
 }
 
@@ -304,7 +305,7 @@ void KeyLoader::fail(const std::vector<Command>& commands, const Error& error) {
 // ---------------------------------------------------------------- refused batches
 
 bool KeyLoader::load(const std::vector<Command>& commands) {
-  const auto reply = client_.execute(commands);
+  const auto reply = start_in_parts(client_, commands).get();
   if (reply) {
     note_replies(commands, *reply);
     return true;

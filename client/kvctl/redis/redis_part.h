@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "wire/rdb/part.h"
@@ -28,8 +29,18 @@ class LeftOut {
     std::uint64_t count = 0;
     std::vector<std::string> examples;
   };
+  // True for a key or an element that the node did not get. False for a detail such as a TTL, for a
+  // message, and for a change of a key that has expired here.
+  [[nodiscard]] static bool is_unwritten(std::string_view what) {
+    if (what.contains("refused by the node")) {
+      return !what.contains("PUBLISH, ") && !what.ends_with("no such key");
+    }
+    return what.contains("value of the type") || what.contains("value of the module") ||
+           what.starts_with("JSON document in version") || what.starts_with("in database ") ||
+           what.starts_with("refusal in an earlier run");
+  }
   void note(const std::string& what, const std::string& key, std::uint64_t count = 1) {
-    constexpr std::size_t max_examples = 3;
+    const std::size_t max_examples = is_unwritten(what) ? 1000 : 3;
     Kind& kind = kinds_[what];
     kind.count += count;
     if (kind.examples.size() < max_examples && !key.empty() &&

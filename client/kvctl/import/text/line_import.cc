@@ -16,6 +16,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/kvctl/base/document_parts.h"
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
@@ -93,7 +94,7 @@ class Import {
     if (siblings_ > 0) {
       fmt::print(stderr,
                  "kvctl: import: {} multi-value registers had several values; the last one "
-                 "was kept\n",
+                 "was kept, because a member is older than 0.4.0\n",
                  siblings_);
     }
     if (failure_ && !session_.globals().json) {
@@ -109,6 +110,7 @@ class Import {
     // The number of each line, and the number of commands up to its end.
     std::vector<std::pair<std::uint64_t, std::size_t>> ends;
     std::future<Result<Reply>> reply;
+    std::vector<std::size_t> registers;  // the commands that give one several values
   };
   struct Batch {
     std::uint64_t first = 0;
@@ -185,7 +187,6 @@ class Import {
             .advice = fmt::format("fix the line; {}", before)});
       return;
     }
-    siblings_ += parsed->drops_siblings ? 1 : 0;
     if (batch_.lines > 0 && batch_.bytes + line.size() > options_.batch_bytes) {
       send();
     }
@@ -241,11 +242,30 @@ class Import {
       ++touched_[name][code];
     }
     for (auto& [shard, part] : batch.parts) {
-      part.reply = clients_[shard].start(
+      part.registers = registers_with_siblings(part.commands);
+      part.reply = start_in_parts(
+          clients_[shard],
           options_.common.loader.is_strict ? std::move(part.commands) : part.commands,
           {.operation = batch.operation});
     }
     in_flight_.push_back(std::move(batch));
+  }
+
+  static std::vector<std::size_t> registers_with_siblings(const std::vector<Command>& commands) {
+    std::vector<std::size_t> found;
+    for (std::size_t i = 0; i < commands.size(); ++i) {
+      if (commands[i].code == CommandCode::mv_set && commands[i].args.size() > 1) {
+        found.push_back(i);
+      }
+    }
+    return found;
+  }
+
+  // A node that has taken all values answers with their number.
+  void count_dropped_siblings(const std::vector<std::size_t>& registers, const Reply& reply) {
+    for (const std::size_t i : registers) {
+      siblings_ += std::holds_alternative<std::int64_t>(reply.values.at(i)) ? 0 : 1;
+    }
   }
 
   static std::string example(std::uint64_t line, const std::string& key) {
@@ -295,6 +315,7 @@ class Import {
   bool settle_part(const Batch& batch, std::size_t shard, Part& part) {
     const auto reply = part.reply.get();
     if (reply) {
+      count_dropped_siblings(part.registers, *reply);
       lines_ += part.ends.size();
       ++batches_;
       repeated_ += reply->repeated ? part.ends.size() : 0;
@@ -344,8 +365,9 @@ class Import {
       const OperationId operation{.session = session + sent / batches_per_session,
                                   .sequence = mix(line)};
       ++sent;
-      const auto reply = clients_[shard].execute(commands, {.operation = operation});
+      const auto reply = start_in_parts(clients_[shard], commands, {.operation = operation}).get();
       if (reply) {
+        count_dropped_siblings(registers_with_siblings(commands), *reply);
         ++lines_;
         ++batches_;
         repeated_ += reply->repeated ? 1 : 0;
@@ -425,7 +447,7 @@ class Import {
       print_line(fmt::format(
           R"({{"lines":{},"batches":{},"repeated_lines":{},"refused_lines":{}{}}})", lines_,
           batches_, repeated_, refused_, left_out_.count() == 0 ? "" : "," + json_of(left_out_)));
-      return exit_ok;
+      return exit_after(session_.globals(), left_out_);
     }
     if (options_.common.loader.is_dry) {
       fmt::print(stderr, "would import {} lines\n", lines_);
@@ -434,7 +456,7 @@ class Import {
                  repeated_ > 0 ? fmt::format("; {} lines had counted before", repeated_) : "");
     }
     print_left_out(left_out_);
-    return exit_ok;
+    return exit_after(session_.globals(), left_out_);
   }
 
   Session& session_;

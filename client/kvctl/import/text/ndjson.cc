@@ -1,5 +1,6 @@
 #include "client/kvctl/import/text/ndjson.h"
 
+#include <algorithm>
 #include <charconv>
 #include <limits>
 
@@ -264,9 +265,8 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
   }
   if (type == "mvreg") {
     auto values = list(value, "mvreg");
-    if (values && values->size() > 1) {
-      line.drops_siblings = true;
-      values->erase(values->begin(), values->end() - 1);
+    if (values) {
+      std::ranges::reverse(*values);  // a node that takes only one keeps the last of the line
     }
     return with_args(CommandCode::mv_set, std::move(values));
   }
@@ -301,32 +301,37 @@ ParsedAs<void> add_field_times(const Document& times, ImportLine& line) {
 
 namespace {
 
-// The library keeps the last value of a name that occurs twice in an object, so compare the number
-// of names that were read with the number that is left.
-Document parse_document(std::string_view line, bool& has_twin) {
-  std::vector<std::size_t> names;
-  return Document::parse(
-      line,
-      [&](int /*depth*/, Document::parse_event_t event, Document& value) {
-        if (event == Document::parse_event_t::object_start) {
-          names.push_back(0);
-        } else if (event == Document::parse_event_t::key) {
-          ++names.back();
-        } else if (event == Document::parse_event_t::object_end) {
-          has_twin = has_twin || value.size() != names.back();
-          names.pop_back();
-        }
-        return true;
-      },
-      false);
+// The library keeps the last value of a name that occurs twice in an object. So this compares the
+// names in the text with those that are left. (A callback of the parser takes quadratic time.)
+bool has_repeated_name(std::string_view valid_text, const Document& document) {
+  std::size_t names = 0;
+  for (std::size_t i = 0; i < valid_text.size(); ++i) {
+    if (valid_text[i] == '"') {
+      for (++i; valid_text[i] != '"'; ++i) {
+        i += valid_text[i] == '\\' ? 1 : 0;
+      }
+    }
+    names += valid_text[i] == ':' ? 1 : 0;
+  }
+  for (std::vector<const Document*> left{&document}; !left.empty();) {
+    const Document& container = *left.back();
+    left.pop_back();
+    names -= container.is_object() ? container.size() : 0;
+    for (const Document& child : container) {
+      if (child.is_structured()) {
+        left.push_back(&child);
+      }
+    }
+  }
+  return names > 0;
 }
 
 }  // namespace
 
 std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::uint8_t db) {
-  bool has_twin = false;
-  const Document document = parse_document(line, has_twin);
-  if (has_twin) {
+  const Document document = Document::parse(line, nullptr, false);
+  // The library takes a zero byte for the end of the text.
+  if (document.is_object() && has_repeated_name(line.substr(0, line.find('\0')), document)) {
     return std::unexpected(problem_of_json(line));
   }
   if (!document.is_object()) {

@@ -16,7 +16,6 @@ struct ImportLine {
   std::vector<Command> commands;        // none for an empty collection
   std::optional<Command> stream_end{};  // of a line with "last_id": its database and its key
   std::optional<std::int64_t> ttl_ms;
-  bool drops_siblings = false;  // the line has several values of a register; the last one is kept
   struct Loss {
     const char* what = "";
     std::uint8_t db = 0;
