@@ -5,7 +5,7 @@ import resource
 import subprocess
 
 from feeds import Service, addresses, run_all
-from harness import BIN, check, check_contains, check_equal, cut_off, eventually
+from harness import BIN, check, check_contains, check_equal, check_in_time, cut_off, eventually
 from shards import ask
 
 SMALL = "--memory", "32M"
@@ -172,6 +172,23 @@ def scenario_mirror_passes_refused_keys(lab):
     check_contains(edge.kvctl(*words, "--once").stderr, "c:large is copied now", "after the limit was raised")
     check_equal(ask(edge, "STRLEN", "c:large"), 2_000_000, "the large value")
     edge.ok(*words, "--once")
+
+
+def scenario_interrupted_adoption_of_a_document(lab):
+    """the first parts of a document are not taken for the edge's own value, even if the hub has changed it meanwhile"""
+    hub, edge = lab.node("hub"), lab.node("edge")
+    numbers = list(range(200_000))
+    run_all(hub, ("JSON.SET", "shop:d", "$", compact(numbers)))
+    words = "mirror", "--hub", addresses(hub), "--up", "shop:", "--adopt", "--once"
+    with subprocess.Popen([BIN / "kvctl", "-n", addresses(edge), *words], stderr=subprocess.DEVNULL) as mirror:
+        while not ask(edge, "EXISTS", "shop:d") and mirror.poll() is None:
+            pass
+        mirror.kill()
+    check_in_time(ask(edge, "JSON.ARRLEN", "shop:d") < len(numbers), "the mirror was killed within the document")
+    run_all(hub, "JSON.ARRAPPEND shop:d . -1")
+    edge.ok(*words)
+    for node in hub, edge:
+        check(document_at(node, "shop:d") == compact([*numbers, -1]), f"the document at {node.name} differs")
 
 
 def scenario_import_of_a_wide_document(lab):

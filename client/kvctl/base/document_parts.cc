@@ -108,6 +108,19 @@ std::future<Result<Reply>> start_in_parts(Client& client, std::vector<Command> c
   return reply.get_future();
 }
 
+// Asks whether a later part of another document could follow.
+Result<bool> is_unfinished_document(Client& client, std::uint8_t db, const std::string& key) {
+  const json::Part other{"[]", {.count = 2, .number = 1, .first_indexes = {0}}};
+  const auto reply = client.execute({part_command(db, key, other, wire::restore_dry_run)});
+  if (reply) {
+    return reply->values.front() == Value(wire::restore_cut_short);
+  }
+  const ErrorCode code = reply.error().code;
+  return code == ErrorCode::bad_request || code == ErrorCode::refused
+             ? Result<bool>(false)
+             : std::unexpected(reply.error());
+}
+
 Result<bool> holds_document(Client& client, std::uint8_t db, const std::string& key,
                             std::string_view text) {
   const auto reply = client.execute(

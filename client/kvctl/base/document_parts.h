@@ -24,6 +24,11 @@ namespace starling::cli {
                                                         std::vector<Command> commands,
                                                         const CallOptions& options = {});
 
+// True if the key has only the first parts of a document. False at a node or for a user that gets
+// documents whole.
+[[nodiscard]] Result<bool> is_unfinished_document(Client& client, std::uint8_t db,
+                                                  const std::string& key);
+
 // Lets the node compare its document with this compact text, which --command-memory does not limit.
 [[nodiscard]] Result<bool> holds_document(Client& client, std::uint8_t db, const std::string& key,
                                           std::string_view text);

@@ -349,8 +349,15 @@ Result<void> copy_document(const KeyCopy& copy) {
     return std::unexpected(exists.error());
   }
   const auto source = read->front().text();
-  if (!source || (copy.mode == CopyMode::complete && exists->front().number() != 0)) {
+  if (!source) {
     return {};
+  }
+  if (copy.mode == CopyMode::complete && exists->front().number() != 0) {
+    const auto is_unfinished =
+        is_unfinished_document(copy.sides.target_client, copy.sides.db, copy.key);
+    if (!is_unfinished || !*is_unfinished) {
+      return is_unfinished ? Result<void>() : std::unexpected(is_unfinished.error());
+    }
   }
   auto is_equal = target_holds(copy, *source);
   if (is_equal && !*is_equal) {

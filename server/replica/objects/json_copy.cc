@@ -31,6 +31,13 @@ std::optional<json::Node> root_container(JsonCells& cells) {
   return root && json::is_container(root->kind) ? std::move(root) : std::nullopt;
 }
 
+// Valid until the next read.
+const Sibling* progress_of(const Object& object) {
+  JsonCells cells(object);
+  const auto root = object.holds(ObjectType::json) ? root_container(cells) : std::nullopt;
+  return root ? cells.read(progress_cell(root->id)).winner() : nullptr;
+}
+
 // Before part 0 the caller clears the key. The value has been parsed, so only a lack of memory can
 // stop the editor, and that fails the transaction.
 void write_document_part(Object& object, const json::Value& value, const json::PartPlace& place) {
@@ -93,10 +100,10 @@ std::expected<void, std::string> restore_document(Object& object, std::string_vi
   return {};
 }
 
+bool is_unfinished_copy(const Object& object) { return progress_of(object) != nullptr; }
+
 std::uint64_t copied_parts(const Object& object, const json::PartPlace& place) {
-  JsonCells cells(object);
-  const auto root = object.holds(ObjectType::json) ? root_container(cells) : std::nullopt;
-  const Sibling* const progress = root ? cells.read(progress_cell(root->id)).winner() : nullptr;
+  const Sibling* const progress = progress_of(object);
   const std::string prefix = progress_prefix(place);
   return progress != nullptr && progress->bytes.view().starts_with(prefix)
              ? ByteReader(progress->bytes.view().substr(prefix.size())).varint()

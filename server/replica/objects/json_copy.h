@@ -19,6 +19,7 @@ namespace starling::replica {
 // For parts that come in requests of their own. Until the last one, a cell of the document counts
 // them. So an interrupted copy can resume, and no part is written twice or into another document.
 
+[[nodiscard]] bool is_unfinished_copy(const Object& object);
 // The number of parts that the key has; 0 if it holds no unfinished copy of this document.
 [[nodiscard]] std::uint64_t copied_parts(const Object& object, const json::PartPlace& place);
 // Part 0 replaces the value and keeps the TTL. Any other part must be the next one.

@@ -138,7 +138,7 @@ class Restore {
     const bool begins = place.number == 0 && (replaces_ || !existed_);
     const std::uint64_t copied = begins ? 0 : copied_parts(object_, place);
     if (!begins && copied == 0) {
-      return 0;
+      return place.number > 0 && is_unfinished_copy(object_) ? wire::restore_cut_short : 0;
     }
     if (writes_ && place.number == copied) {
       refuse_if_invalid(restore_document_part(object_, items_[0], place));
