@@ -155,7 +155,11 @@ void Editor::drop_container(Id container) {
       if (!mutant("json_subtree_stays")) {
         add_containers(name, cell, left);
       }
-      add({std::string(name), std::nullopt});
+      if (constexpr std::size_t max_named = 1000; changes_.size() < max_named) {
+        add({std::string(name), std::nullopt});
+      } else if (to_empty_.empty() || to_empty_.back() != next) {
+        to_empty_.push_back(next);
+      }
       return !error_;
     });
   }

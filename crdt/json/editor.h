@@ -64,6 +64,9 @@ class Editor {
   }
   [[nodiscard]] std::size_t change_count() const { return changes_.size(); }
   [[nodiscard]] std::expected<std::vector<Change>, EditError> finish();
+  // The changes name the cells of removed containers only up to a limit. The caller removes all
+  // cells of these containers, which the changes make unreachable.
+  [[nodiscard]] const std::vector<Id>& containers_to_empty() const { return to_empty_; }
 
  private:
   [[nodiscard]] Dot next_dot() const { return {first_.origin, first_.n + changes_.size()}; }
@@ -79,6 +82,7 @@ class Editor {
   std::vector<Change> changes_;
   std::set<Id> removed_;                          // containers
   std::set<std::string, std::less<>> rewritten_;  // cells that are replaced or removed
+  std::vector<Id> to_empty_;
   std::int64_t added_bytes_ = 0;
   std::int64_t removed_bytes_ = 0;
   std::int64_t size_limit_ = max_size;

@@ -66,6 +66,23 @@ def scenario_a_delete_leaves_nothing(lab):
     a.wait_converged()
 
 
+def scenario_large_values_are_removed_in_parts(lab):
+    """a delete, a replacement and a merge patch remove more values than --command-memory holds, and leave no cell"""
+    a, b = lab.cluster("a", "b", flags=("--command-memory", "8M", "--max-value", "256K"))
+    put(a, "small", {"n": 1})
+    for command in "JSON.DEL d $.v", "JSON.SET d $ {}", 'JSON.MERGE d $ {"v":null}':
+        put(a, "d", {"n": 1, "v": {}})
+        check_equal(ask(a, "EXPIRE d 1000"), 1, "EXPIRE")
+        for part in range(8):
+            put(a, "d", [0] * 5000, f"$.v.p{part}")
+        check(ask(a, command) in (1, OK), f"{command} is refused")
+        put(a, "d", 1, "$.n")
+        a.wait_converged()
+        for node in a, b:
+            check_equal(document(node, "d"), {"n": 1}, f"the document after {command}")
+            check_equal(cells(node, "d"), cells(node, "small") + 1, f"the cells after {command}, with that of the TTL")
+
+
 def scenario_a_conflict_is_explained(lab):
     """the journal and kvctl why name the path, both values and the increments"""
     a, b = lab.cluster("a", "b")

@@ -1,5 +1,8 @@
 #include "server/replica/objects/json.h"
 
+#include <optional>
+#include <utility>
+
 namespace starling::replica {
 namespace {
 
@@ -27,15 +30,38 @@ void JsonCells::walk(std::string_view prefix, const Visit& visit) {
                });
 }
 
-json::Editor JsonCells::editor(json::Reader& reader) {
-  tx_.keep_in_one_entry();
-  return {reader, tx_.upcoming(), tx_.hlc()};
-}
+json::Editor JsonCells::editor(json::Reader& reader) { return {reader, tx_.upcoming(), tx_.hlc()}; }
 
 void JsonCells::write(const std::vector<json::Change>& changes) {
   for (const auto& [name, payload] : changes) {
     CellKey cell{key_, json::cell_name(name)};
     payload ? tx_.assign(std::move(cell), *payload) : tx_.remove(std::move(cell));
+  }
+}
+
+void JsonCells::empty(std::span<const json::Id> containers) {
+  constexpr std::size_t cells_per_walk = 1000;
+  for (const json::Id container : containers) {
+    const std::string head = json::name_in(container, json::Section::head);
+    std::optional<CellName> next = json::cell_name(head);
+    while (next && !tx_.error()) {
+      std::vector<CellName> names;
+      tx_.for_each(key_, *std::exchange(next, std::nullopt), CellKind::json_node,
+                   [&](const CellName& name, const CellValue&) {
+                     if (json::container_of(name.subkey()) != container) {
+                       return MemTable::Walk::stop;
+                     }
+                     if (names.size() == cells_per_walk) {
+                       next = name;
+                       return MemTable::Walk::stop;
+                     }
+                     names.push_back(name);
+                     return MemTable::Walk::on;
+                   });
+      for (CellName& name : names) {
+        tx_.remove({key_, std::move(name)});
+      }
+    }
   }
 }
 
@@ -45,8 +71,12 @@ std::expected<void, json::EditError> write_edits(Object& object, json::Editor& e
     return std::unexpected(changes.error());
   }
   if (!changes->empty()) {
-    object.create(ObjectType::json);  // removes a deadline that the key has outlived
-    JsonCells(object).write(*changes);
+    JsonCells cells(object);
+    object.transaction().keep_in_one_entry([&] {
+      object.create(ObjectType::json);  // removes a deadline that the key has outlived
+      cells.write(*changes);
+    });
+    cells.empty(editor.containers_to_empty());
   }
   return {};
 }
@@ -54,7 +84,7 @@ std::expected<void, json::EditError> write_edits(Object& object, json::Editor& e
 std::expected<void, json::EditError> set_document(Object& object, const json::Value& value) {
   JsonCells cells(object);
   json::Reader reader(cells);
-  json::Editor editor(reader, object.transaction().upcoming(), object.transaction().hlc());
+  json::Editor editor = cells.editor(reader);
   editor.create(value);
   const auto changes = editor.finish();
   if (!changes) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,16 +28,18 @@ class JsonCells final : public json::Cells {
   bool charge(std::size_t bytes) override { return tx_.charge(bytes); }
   bool step(std::size_t steps) override { return tx_.step(steps); }
 
-  // An editor whose changes `write` takes. They stay in one entry, so no node sees half an edit.
+  // An editor whose changes `write` takes.
   [[nodiscard]] json::Editor editor(json::Reader& reader);
   void write(const std::vector<json::Change>& changes);
+  void empty(std::span<const json::Id> containers);
 
  private:
   Transaction& tx_;
   const ObjectKey& key_;
 };
 
-// Writes the edits of an existing document. After an error nothing is written.
+// Writes the edits of an existing document in one entry, so no node sees half an edit. A long
+// command removes the cells of large deleted values afterwards. After an error nothing is written.
 [[nodiscard]] std::expected<void, json::EditError> write_edits(Object& object,
                                                                json::Editor& editor);
 

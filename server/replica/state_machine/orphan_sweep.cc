@@ -25,6 +25,7 @@ bool sweep_place(Transaction& transaction, const CellKey& place) {
   }
   if (const auto changes = editor.finish()) {
     cells.write(*changes);
+    cells.empty(editor.containers_to_empty());
   }
   return orphans.empty();
 }

@@ -204,6 +204,7 @@ std::optional<MatchReplies> edit_matches(const Call& call, const json::Path& pat
     }
     replies[i] = std::move(*reply);
   }
+  call.tx->keep_in_one_entry();  // the reply may still be refused
   if (const auto done = written(write_edits(*object, editor)); !done) {
     call.reply.error("ERR " + done.error());
     return std::nullopt;
