@@ -1,6 +1,7 @@
 #include "server/replica/key_evictor.h"
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -252,7 +253,11 @@ StoreResult<void> KeyEvictor::choose_victims() {
   return {};
 }
 
+// The rest of a copy would make a new key, without the earlier parts.
 std::uint64_t KeyEvictor::rank_of(const MeasuredKey& key) {
+  if (size_.is_written_in_bulk(key.hash)) {
+    return std::numeric_limits<std::uint64_t>::max();
+  }
   if (group_.key_uses().is_on()) {
     return group_.key_uses().rank(key.hash);
   }

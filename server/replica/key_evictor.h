@@ -48,6 +48,12 @@ class KeyEvictor {
   [[nodiscard]] bool delays_writes() const {
     return may_delay_ && exceeds_limit() && size_.added_here() >= allowed_bytes_ && !is_full();
   }
+  // True if the keys that wait for their delete outnumber the live ones (R12.2).
+  [[nodiscard]] bool has_too_many_hidden_keys() const {
+    constexpr std::int64_t few_keys = 1000;
+    return bound_.policy != EvictionPolicy::noeviction &&
+           size_.measured().hidden_keys > size_.measured().keys + few_keys && size_.is_complete();
+  }
 
   [[nodiscard]] DataView view() const;
   [[nodiscard]] std::vector<Problem> problems() const;

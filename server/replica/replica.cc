@@ -283,13 +283,26 @@ void Replica::Impl::on(const CheckpointDone& done, Now now) {
 
 // ---------------------------------------------------------------- expiry
 
+// A member that has stopped gracefully knows all other deadlines, but not those of later evictions.
+bool Replica::Impl::expiry_awaits_member() const {
+  const CatchUp& catch_up = replicator_.catch_up();
+  if (evictor_.has_too_many_hidden_keys()) {
+    return catch_up.awaits_connected_member();
+  }
+  const EvictionMarks& evictions = group_->eviction_marks();
+  return catch_up.delays_expiry() ||
+         (!evictions.empty() && catch_up.absent_member_lacks(evictions.latest()) &&
+          !mutant("eviction_ignores_stopped"));
+}
+
 void Replica::Impl::expire(Now now) {
   constexpr std::size_t entry_bytes = 1u << 20;
   if (TrackedKeys& tracked = group_->tracked_keys(); tracked.has_deadlines()) {
     const std::int64_t wait_ms = std::min<std::int64_t>(tracked.report_ended(expiry_ms(now)), 1000);
     pending_.wake_at(now.monotonic_us + static_cast<std::uint64_t>(wait_ms) * 1000);
   }
-  const bool is_behind = replicator_.catch_up().delays_expiry() && !mutant("expires_while_behind");
+  const CatchUp& catch_up = replicator_.catch_up();
+  const bool is_behind = expiry_awaits_member() && !mutant("expires_while_behind");
   if (readiness_.cannot_serve() || group_->full() || !group_->has_room_to_delete(entry_bytes) ||
       !replicator_.knows_clocks(now) || is_behind) {
     // No key can expire now. Trying again at once would keep the processor busy.
@@ -299,16 +312,14 @@ void Replica::Impl::expire(Now now) {
     return;
   }
   const std::int64_t now_ms = expiry_ms(now);
-  const std::int64_t lag_ms =
-      mutant("expires_at_once") ? 0 : replicator_.catch_up().expiry_lag_ms();
+  const std::int64_t lag_ms = mutant("expires_at_once") ? 0 : catch_up.expiry_lag_ms();
   if (OrphanSweep& orphans = group_->orphans(); orphans.has_work()) [[unlikely]] {
     constexpr std::uint64_t pause_us = 10'000;
     orphans.step(*group_, now, now_ms);
     pending_.wake_at(now.monotonic_us + pause_us);
   }
-  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads(), [this](const Dot& dot) {
-                            return replicator_.catch_up().members_have(dot);
-                          }};
+  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads(),
+                          [&catch_up](const Dot& dot) { return catch_up.members_have(dot); }};
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, time);
   expiry_wait_.set_blocked(group_->locks(),
                            stepped && expiry_.is_blocked() && !mutant("expiry_starves"));

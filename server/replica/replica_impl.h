@@ -175,6 +175,7 @@ class Replica::Impl {
   [[nodiscard]] wire::Result cut_or_heal(const wire::Command& command);
 
   // -- the end of a tick --
+  [[nodiscard]] bool expiry_awaits_member() const;
   void expire(Now now);
   void collect_removals(const Expiry::Time& time);
   void release_state(Now now);

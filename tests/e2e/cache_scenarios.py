@@ -307,6 +307,46 @@ def scenario_eviction_does_not_read_what_it_leaves(lab):
     check(beside_set < 200, f"a write visits {beside_set:.0f} cells beside a sorted set that it does not change")
 
 
+def scenario_a_member_is_down(lab):
+    """ended fields displace no key while they wait for a member, and evicted keys stop waiting before they are many"""
+    a, b = lab.cluster("a", "b", flags=bounded("allkeys-lru"))
+    live = names("live", 100)
+    fill(a, live)
+    eventually(lambda: not is_error(ask(a, "HSETEX", "probe", "PX", 1, "FIELDS", 1, "f", "v")), "fields may have TTLs")
+    a.wait_converged()
+    b.kill()
+    for first in range(0, 1000, 250):
+        pipeline(a, [("HSETEX", key, "PX", 100, "FIELDS", 1, "f", VALUE * 2) for key in names("h", 250, first)])
+        await_size(a, len(live) * KEY_SIZE)
+    check_equal((present(a, live), info(a)["evicted_keys"]), (len(live), "0"), "live keys, and evictions")
+    fill(a, names("k", 10 * ROOM))
+    eventually(lambda: ask(a, "DBSIZE") < 4 * ROOM, "most evicted keys are deleted")
+
+
+def scenario_overwrites_make_room_under_a_volatile_policy(lab):
+    """new keys take the room of values that have shrunk, and nothing is evicted"""
+    node = lab.node("a", "--max-data", "32M", "--maxmemory-policy", "volatile-lru")
+    await_size(node, 0)
+    keys = names("k", 28 * ROOM)
+    fill(node, keys, "EX", 1000)
+    pipeline(node, [("SET", key, "v", "KEEPTTL") for key in keys])
+    fill(node, names("new", len(keys)), "EX", 1000)
+    check_equal(info(node)["evicted_keys"], "0", "evictions below the bound")
+
+
+def scenario_a_collection_that_is_being_loaded_stays(lab):
+    """under a random policy, a hash that arrives in large parts displaces other keys, and not its own first parts"""
+    node = lab.node("a", "--max-data", "4M", "--maxmemory-policy", "allkeys-random")
+    pipeline(node, [("SET", key, VALUE * 64) for key in names("k", 64)])
+    commands = []
+    for part in range(100):
+        commands += [("HSET", "hash", *(word for field in names("f", 20, 20 * part) for word in (field, VALUE)))]
+        commands += [("SET", key, VALUE * 64) for key in names("n", 3, 3 * part)]
+    pipeline(node, commands)
+    check_equal(ask(node, "HLEN", "hash"), 2000, "the fields of the hash")
+    check(int(info(node)["evicted_keys"]) > 200, "too few keys were evicted to meet the hash")
+
+
 def scenario_each_shard_has_its_own_bound(lab):
     """two shards hold twice the bound"""
     cluster = ShardedCluster(lab, flags=bounded("allkeys-lru"))

@@ -24,12 +24,14 @@ class EvictionMarks {
       ranges.pop_front();
     }
     ranges.push_back({entry.first, entry.last()});
+    latest_ = {entry.origin, entry.last()};
   }
   void drop_sealed(const VersionVector& applied) {
     std::erase_if(by_origin_, [&](const auto& of) { return applied.sealed(of.first); });
   }
 
   [[nodiscard]] bool empty() const { return by_origin_.empty(); }
+  [[nodiscard]] const Dot& latest() const { return latest_; }  // requires !empty()
   // True if evictions alone have written the live values of this deadline cell.
   [[nodiscard]] bool cover(const DottedCell& deadline) const {
     return !deadline.empty() && std::ranges::all_of(deadline.siblings(), [&](const Sibling& one) {
@@ -53,6 +55,7 @@ class EvictionMarks {
   }
 
   std::map<Origin, std::deque<Range>> by_origin_;  // in the order of dots
+  Dot latest_;
 };
 
 }  // namespace starling::replica

@@ -79,9 +79,15 @@ bool Object::is_newer(const CellKey& value, const CellKey& deadline) const {
   return outlives(written, writer, tx_.dotted(deadline), tx_.now_ms(), tx_.memtable().offsets());
 }
 
-// As VisibleType::deadline, but without a walk through the object.
+// As VisibleType::deadline, but without a walk through the object. An eviction has replaced the
+// key's own deadline, so a value that may have been written to keep that must not outlive it.
 bool Object::outlives_deadline() const {
-  for (std::uint16_t left = types_; left != 0; left &= static_cast<std::uint16_t>(left - 1)) {
+  constexpr std::uint16_t may_keep_ttl =
+      MemTable::bit_of(ObjectType::string) | MemTable::bit_of(ObjectType::bitmap) |
+      MemTable::bit_of(ObjectType::hyperloglog) | MemTable::bit_of(ObjectType::json);
+  const bool is_evicted = tx_.is_evicted(key_) && !mutant("value_outlives_eviction");
+  for (auto left = static_cast<std::uint16_t>(is_evicted ? types_ & ~may_keep_ttl : types_);
+       left != 0; left &= static_cast<std::uint16_t>(left - 1)) {
     const auto type = static_cast<ObjectType>(std::countr_zero(left));
     const CellKey created =
         type == ObjectType::string ? cell(CellKind::string_register) : header(type);
@@ -293,13 +299,16 @@ void Object::clear_for(ObjectType type, Ttl ttl) {
 }
 
 // A kill would take the deadline, too, and writing it again would undo a concurrent PERSIST or
-// EXPIRE. So the old cells are removed by name, unless nothing can be concurrent.
+// EXPIRE. So the old cells are removed by name, unless nothing can be concurrent. Members before
+// 0.4.0 take quadratic time for many such removals.
 void Object::replace_keeping_ttl(ObjectType type, const std::function<void()>& write) {
   kill_expired();
   const bool is_replaced = is_in_the_way_of(type);
   const std::optional<std::int64_t> deadline = deadline_;
-  const bool removes_by_name = is_replaced && has_deadline_cell_ && !tx_.is_batch() &&
-                               !(tx_.alone() && has_many_cells()) && !mutant("ttl_written_again");
+  const bool removes_by_name =
+      is_replaced && has_deadline_cell_ && !tx_.is_batch() &&
+      !((tx_.alone() || !tx_.level_7_problem().empty()) && has_many_cells()) &&
+      !mutant("ttl_written_again");
   if (!removes_by_name) {
     if (is_replaced) {
       erase_at_once();

@@ -73,6 +73,11 @@ bool CatchUp::members_have(const Dot& dot) const {
   });
 }
 
+bool CatchUp::absent_member_lacks(const Dot& dot) const {
+  return std::ranges::any_of(absent_,
+                             [&](const Progress* one) { return !one->reached.covers(dot); });
+}
+
 // The time of arrival does not count, because then a member that hangs or is late would make all
 // others lag.
 bool CatchUp::lags(std::uint64_t node) const {
@@ -112,13 +117,19 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
       copies_state ? 0 : std::min(now_us - updated_us_.value_or(now_us), second_us);
   updated_us_ = now_us;
   std::vector<std::uint64_t> waited_long;
-  delays_expiry_ = false;
+  delays_expiry_ = awaits_connected_member_ = false;
   expiry_lag_ms_ = 0;
+  absent_.clear();
   for (const wire::Member& facts : members.all()) {
     if (facts.node == node_ || facts.state != wire::MemberState::active) {
       continue;
     }
     Progress& member = members_[facts.node];
+    const bool is_absent = !member.is_connected || !member.takes_writes;
+    member.absent_us = is_absent ? member.absent_us + passed_us : 0;
+    if (is_absent && member.absent_us < in_us(config_.expiry_wait)) {
+      absent_.push_back(&member);
+    }
     const auto lag_behind_report = [&] {
       const auto age_ms = static_cast<std::int64_t>((now_us - *member.reached_us) / 1000);
       expiry_lag_ms_ = std::max(expiry_lag_ms_, age_ms + round_trip_ms);
@@ -136,6 +147,7 @@ std::vector<std::uint64_t> CatchUp::update(const Members& members, bool copies_s
       lag_behind_report();
     } else if (member.is_connected || member.waited_us < in_us(config_.expiry_wait)) {
       delays_expiry_ = true;
+      awaits_connected_member_ = awaits_connected_member_ || member.is_connected;
       if (was_short && member.waited_us >= long_us) {
         waited_long.push_back(facts.node);
       }

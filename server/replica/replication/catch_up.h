@@ -63,10 +63,14 @@ class CatchUp {
   // True if the op is in a reached report of every connected member that takes writes. This node
   // then has all that these members wrote before they applied the op.
   [[nodiscard]] bool members_have(const Dot& dot) const;
+  // True if another member lacks the op, and has been away or without writes for less than
+  // --expiry-wait. That includes a member that has stopped gracefully.
+  [[nodiscard]] bool absent_member_lacks(const Dot& dot) const;
 
   // True while this node waits for a member that is unreachable, or of which it has reached no
   // report.
   [[nodiscard]] bool delays_expiry() const { return delays_expiry_; }
+  [[nodiscard]] bool awaits_connected_member() const { return awaits_connected_member_; }
   // Expiry may delete only keys whose deadline is so long ago. A write that a member has made just
   // before the deadline would otherwise survive the delete, and lose the deadline. 0 if this node
   // waits for no member.
@@ -82,6 +86,7 @@ class CatchUp {
     std::optional<std::uint64_t> reached_sent_us;
     std::uint64_t latest_sent_us = 0;
     std::uint64_t waited_us = 0;  // behind the member, since its last heartbeat
+    std::uint64_t absent_us = 0;  // not connected, or not taking writes
     bool is_connected = false;
     bool takes_writes = false;
     bool has_stopped = false;
@@ -94,8 +99,10 @@ class CatchUp {
   const VersionVector& applied_;
   const Config& config_;
   std::map<std::uint64_t, Progress> members_;
+  std::vector<const Progress*> absent_;  // for less than --expiry-wait
   std::optional<std::uint64_t> updated_us_;
   bool delays_expiry_ = true;
+  bool awaits_connected_member_ = true;
   std::int64_t expiry_lag_ms_ = 0;
 };
 

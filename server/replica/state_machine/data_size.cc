@@ -109,6 +109,8 @@ void DataSize::note(const Op& op, std::uint64_t key_hash, bool is_first_write, b
   const std::int64_t value =
       assign != nullptr ? static_cast<std::int64_t>(assign->bytes.size()) : size_of_counter;
   const std::int64_t cell = adds && has_size(kind) ? size_without_value(op.key.cell) + value : 0;
+  const std::int64_t added = cell + (adds && is_first_write ? key_size(op.key.object) : 0);
+  const auto new_key = new_keys_.find(key_hash);
   if (large != nullptr && kind == CellKind::string_register) {
     remove_large_key(segment, *large);
   } else if (large != nullptr && has_size(kind)) {  // the op may replace a larger cell
@@ -119,20 +121,28 @@ void DataSize::note(const Op& op, std::uint64_t key_hash, bool is_first_write, b
     large->changed_bytes += std::max(cell, large->bytes_per_cell);
   } else if (!adds && has_size(kind)) {
     guess_removal(segment, std::max(segment.bytes_per_cell, size_per_cell));
+  } else if (new_key == new_keys_.end() &&
+             (kind == CellKind::string_register || kind == CellKind::hash_field)) {
+    const std::int64_t old =
+        kind == CellKind::hash_field ? segment.bytes_per_cell : segment.bytes_per_key;
+    guess_removal(segment, std::max<std::int64_t>(old - added, 0));
   }
-  const std::int64_t added = cell + (adds && is_first_write ? key_size(op.key.object) : 0);
   segment.added += added;
   sum_.added += added;
   added_here_ += is_own ? added : 0;
-  if (const auto new_key = new_keys_.find(key_hash); new_key != new_keys_.end()) {
+  if (new_key != new_keys_.end()) {
     new_key->second.added += added;
   }
 }
 
-void DataSize::note_deadline(std::uint64_t key_hash, std::int64_t deadline_ms) {
+void DataSize::note_deadline(std::uint64_t key_hash, CellKind kind, std::int64_t deadline_ms) {
   Segment& segment = segment_of(key_hash);
+  const LargestKeys::Key average{.bytes = segment.bytes_per_key,
+                                 .bytes_per_cell = segment.bytes_per_cell};
   const LargestKeys::Key* const large = segment.largest.find(key_hash);
-  add_expiring(segment, deadline_ms, large != nullptr ? large->bytes : segment.bytes_per_key);
+  const LargestKeys::Key& key = large != nullptr ? *large : average;
+  found_expiring(key_hash, deadline_ms,
+                 kind == CellKind::deadline ? key.bytes : key.bytes_per_cell);
 }
 
 // The keys whose size is not known share the rest evenly.
@@ -155,15 +165,21 @@ void DataSize::note_evictions(std::span<const std::uint64_t> key_hashes, std::in
   }
 }
 
-void DataSize::add_expiring(Segment& segment, std::int64_t deadline_ms, std::int64_t bytes) {
+void DataSize::found_expiring(std::uint64_t key_hash, std::int64_t deadline_ms,
+                              std::int64_t bytes) {
   if (deadline_ms != never_expires) {
+    Segment& segment = segment_of(key_hash);
     segment.expiring.add(deadline_ms, std::max(bytes, size_per_cell));
     due_ms_ = std::min(due_ms_, segment.expiring.due_ms());
   }
 }
 
 void DataSize::advance(std::int64_t now_ms) {
-  now_ms_ = now_ms;
+  constexpr std::int64_t bulk_pause_ms = 2000;
+  if (std::exchange(now_ms_, now_ms) != now_ms) {
+    std::erase_if(bulk_writes_,
+                  [&](const auto& one) { return one.second < now_ms - bulk_pause_ms; });
+  }
   if (now_ms < due_ms_) {
     return;
   }
@@ -197,7 +213,12 @@ std::optional<DataSize::NewKey> DataSize::take_new_key() {
 }
 
 void DataSize::confirm(const NewKey& guess, const MeasuredKey& key) {
-  for (Figures* const one : {static_cast<Figures*>(&segment_of(key.hash)), &sum_}) {
+  Segment& segment = segment_of(key.hash);
+  const std::int64_t others =
+      std::max<std::int64_t>(segment.measured.keys - std::ssize(segment.largest.all()), 0);
+  segment.bytes_per_key += (key.bytes - segment.bytes_per_key) / (others + 1);
+  segment.bytes_per_cell += (key.bytes / key.cells - segment.bytes_per_cell) / (others + 1);
+  for (Figures* const one : {static_cast<Figures*>(&segment), &sum_}) {
     one->added -= guess.added;
     one->measured.bytes += key.bytes;
     ++one->measured.keys;
@@ -234,7 +255,7 @@ void DataSize::found(const MeasuredKey& key) {
   Segment& segment = segment_of(key.hash);
   segment.largest.put({key.hash, key.bytes, key.cells, (key.bytes - key_size(key.key)) / key.cells,
                        key.changed_bytes});
-  add_expiring(segment, key.deadline.value_or(never_expires), key.bytes);
+  found_expiring(key.hash, key.deadline.value_or(never_expires), key.bytes);
   if (key.changed_bytes > 0) {
     mark_stale(segment);
   }
@@ -247,6 +268,7 @@ void DataSize::end_visit(std::size_t segment, const Figures& before, const Tally
     one->measured.keys += found.keys - before.measured.keys;
     one->measured.cells += found.cells - before.measured.cells;
     one->measured.evictable_keys += found.evictable_keys - before.measured.evictable_keys;
+    one->measured.hidden_keys += found.hidden_keys - before.measured.hidden_keys;
     one->added -= before.added;
     one->removed -= before.removed;
   }

@@ -51,6 +51,7 @@ class DataSize {
     std::int64_t keys = 0;
     std::int64_t cells = 0;
     std::int64_t evictable_keys = 0;
+    std::int64_t hidden_keys = 0;  // expired or evicted, and not deleted yet; not among `keys`
   };
   struct Figures {
     Tally measured;  // less the bytes that are known to be gone since
@@ -74,7 +75,13 @@ class DataSize {
   // -- changes; these require `is_on` --
   // `is_first_write`: no earlier op of the entry has just written this key.
   void note(const Op& op, std::uint64_t key_hash, bool is_first_write, bool is_own);
-  void note_deadline(std::uint64_t key_hash, std::int64_t deadline_ms);
+  // `kind`: the deadline of the key, or that of a field.
+  void note_deadline(std::uint64_t key_hash, CellKind kind, std::int64_t deadline_ms);
+  // A restore or an import writes a large collection in several such entries.
+  void note_bulk_write(std::uint64_t key_hash) { bulk_writes_[key_hash] = now_ms_; }
+  [[nodiscard]] bool is_written_in_bulk(std::uint64_t key_hash) const {
+    return bulk_writes_.contains(key_hash);
+  }
   // `bytes`: the sum of their sizes.
   void note_evictions(std::span<const std::uint64_t> key_hashes, std::int64_t bytes);
   // Counts the keys that may have expired as removed. The time is on the clock for deadlines.
@@ -94,6 +101,7 @@ class DataSize {
   // A visit may take many ticks. The changes meanwhile remain as guesses.
   [[nodiscard]] Figures begin_visit(std::size_t segment);
   void found(const MeasuredKey& key);
+  void found_expiring(std::uint64_t key_hash, std::int64_t deadline_ms, std::int64_t bytes);
   void end_visit(std::size_t segment, const Figures& before, const Tally& found);
   // Null if the key is not among the largest of its segment.
   [[nodiscard]] const LargestKeys::Key* large_key(std::uint64_t key_hash) {
@@ -131,11 +139,11 @@ class DataSize {
   Segment& mark_stale(Segment& segment);
   void guess_removal(Segment& segment, std::int64_t bytes);
   void remove_large_key(Segment& segment, const LargestKeys::Key& key);
-  void add_expiring(Segment& segment, std::int64_t deadline_ms, std::int64_t bytes);
 
   std::vector<Segment> segments_;
   Figures sum_;
   std::map<std::uint64_t, NewKey> new_keys_;  // by hash; beyond a limit new keys stay guesses
+  std::map<std::uint64_t, std::int64_t> bulk_writes_;  // the times of recent ones, by key hash
   std::size_t unmeasured_ = 0;
   std::size_t stale_ = 0;
   std::uint64_t restarts_ = 0;

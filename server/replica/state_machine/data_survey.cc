@@ -15,6 +15,8 @@ constexpr std::int64_t survey_seek_work = 32;
 constexpr std::int64_t survey_bytes_per_work = 1024;
 // A step ends within an object only after so much more work.
 constexpr std::int64_t survey_overdraft = 256;
+// Further fields of a hash count until they are deleted.
+constexpr std::size_t max_field_deadlines = 100'000;
 
 }  // namespace
 
@@ -141,7 +143,7 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
       visit_->large = std::move(reading);
       return {};
     }
-    count(std::move(reading.key));
+    count(std::move(reading));
   }
   if (walk.status()) {
     size_.end_visit(visit_->segment, visit_->before, visit_->found);
@@ -152,7 +154,7 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
 
 // The key may have been deleted or evicted since the last step.
 StoreResult<void> DataSurvey::read_large() {
-  Reading reading = *visit_->large;
+  Reading& reading = *visit_->large;
   MemTable& memtable = group_.memtable();
   const auto deadline = memtable.read(reading.key.key, {CellKind::deadline, {}});
   if (!deadline) {
@@ -164,14 +166,12 @@ StoreResult<void> DataSurvey::read_large() {
     reading.rest.reset();
   } else if (sample_ == nullptr || !recall(reading)) {
     if (auto read = read_on(reading); !read) {
+      reading = {{reading.key.key, reading.key.hash}};  // a repeated step begins anew
       return read;
     }
   }
-  if (reading.rest) {
-    visit_->large = std::move(reading);
-  } else {
-    visit_->large.reset();
-    count(std::move(reading.key));
+  if (!reading.rest) {
+    count(*std::exchange(visit_->large, std::nullopt));
   }
   return {};
 }
@@ -187,7 +187,8 @@ StoreResult<void> DataSurvey::read_on(Reading& reading) {
 bool DataSurvey::recall(Reading& reading) {
   MeasuredKey& key = reading.key;
   const LargestKeys::Key* const known = size_.large_key(key.hash);
-  if (known == nullptr || known->changed_bytes > known->bytes / 16) {
+  if (known == nullptr || known->changed_bytes > known->bytes / 16 ||
+      !reading.field_deadlines.empty()) {
     return false;
   }
   key.bytes = known->bytes - key_size(key.key);
@@ -202,14 +203,37 @@ MemTable::Walk DataSurvey::see(Reading& reading, const CellName& name, const Cel
     reading.rest = name;
     return MemTable::Walk::stop;
   }
-  if (name.kind() == CellKind::deadline) {
-    reading.key.deadline = deadline_of(std::get<DottedCell>(value), group_.memtable().offsets());
+  if (is_deadline(name.kind())) {
+    const auto at = deadline_of(std::get<DottedCell>(value), group_.memtable().offsets());
+    if (name.kind() == CellKind::deadline) {
+      reading.key.deadline = at;
+    } else if (at && reading.field_deadlines.size() < max_field_deadlines) {
+      reading.field_deadlines.emplace(hash_key(name.subkey()), *at);
+    }
   }
-  const std::int64_t bytes = cell_size(name, value);
+  const std::int64_t bytes = live_size(reading, name, value);
   reading.key.bytes += bytes;
   reading.key.cells += bytes > 0 ? 1 : 0;
   work_left_ -= 1 + bytes / survey_bytes_per_work;
-  return MemTable::Walk::on;
+  return has_expired(reading.key) ? MemTable::Walk::stop : MemTable::Walk::on;
+}
+
+std::int64_t DataSurvey::live_size(const Reading& reading, const CellName& name,
+                                   const CellValue& value) {
+  const std::int64_t bytes = cell_size(name, value);
+  if (reading.field_deadlines.empty() || bytes == 0 ||
+      object_type(name.kind()) != ObjectType::hash) {
+    return bytes;
+  }
+  const auto deadline = reading.field_deadlines.find(hash_key(name.subkey()));
+  if (deadline == reading.field_deadlines.end()) {
+    return bytes;
+  }
+  if (deadline->second <= size_.now_ms()) {
+    return 0;
+  }
+  size_.found_expiring(reading.key.hash, deadline->second, bytes);
+  return bytes;
 }
 
 bool DataSurvey::has_expired(const MeasuredKey& key) const {
@@ -228,12 +252,14 @@ bool DataSurvey::complete(MeasuredKey& key) {
   return has_size;
 }
 
-void DataSurvey::count(MeasuredKey&& key) {
+void DataSurvey::count(Reading&& reading) {
+  MeasuredKey& key = reading.key;
+  DataSize::Tally& found = visit_->found;
   if (!complete(key)) {
+    found.hidden_keys += key.deadline || !reading.field_deadlines.empty() ? 1 : 0;
     return;
   }
   size_.found(key);
-  DataSize::Tally& found = visit_->found;
   found.bytes += key.bytes;
   found.cells += key.cells;
   ++found.keys;

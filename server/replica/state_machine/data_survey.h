@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <unordered_map>
 #include <vector>
 
 #include "server/replica/base/eviction_policy.h"
@@ -44,6 +45,7 @@ class DataSurvey {
   struct Reading {
     MeasuredKey key;
     std::optional<CellName> rest{};  // of a large object: the first cell that is not counted yet
+    std::unordered_map<std::uint32_t, std::int64_t> field_deadlines{};  // by the hash of the field
   };
   struct Visit {
     std::size_t segment = 0;
@@ -61,13 +63,16 @@ class DataSurvey {
   [[nodiscard]] StoreResult<void> read_large();
   [[nodiscard]] StoreResult<void> read_on(Reading& reading);
   [[nodiscard]] MemTable::Walk see(Reading& reading, const CellName& name, const CellValue& value);
+  // The size of a cell; 0 for a field that has ended.
+  [[nodiscard]] std::int64_t live_size(const Reading& reading, const CellName& name,
+                                       const CellValue& value);
   // Takes the size of an earlier visit instead of reading the rest, unless the key has changed
   // much.
   [[nodiscard]] bool recall(Reading& reading);
   [[nodiscard]] bool has_expired(const MeasuredKey& key) const;
   // Completes the size of a key whose cells are read. Returns false if it has none.
   [[nodiscard]] bool complete(MeasuredKey& key);
-  void count(MeasuredKey&& key);
+  void count(Reading&& reading);
 
   Group& group_;
   DataSize& size_;

@@ -138,6 +138,7 @@ class Group {
   [[nodiscard]] DataSize& data_size() { return data_size_; }
   [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
   [[nodiscard]] VolatileKeys& volatile_keys() { return volatile_keys_; }
+  [[nodiscard]] const EvictionMarks& eviction_marks() const { return eviction_marks_; }
   // Begins to measure the data anew, unless `bound` is none.
   void adopt_policy(const DataBound& bound);
   // Since the start: the keys that any member has evicted, and such entries of other members.

@@ -9,6 +9,10 @@
 namespace starling::replica {
 namespace {
 
+// An entry that adds so much to one collection is a bulk write.
+constexpr std::size_t bulk_bytes = 16U << 10U;
+constexpr std::size_t bytes_per_element = 64;
+
 // An entry of evictions hides a key by its deadline, or deletes it (R12.2).
 bool evicts_key(const Op& op) {
   return std::holds_alternative<Kill>(op.change) || op.key.cell.kind() == CellKind::deadline;
@@ -79,6 +83,7 @@ void Group::note_sizes_and_uses(const Entry& entry) {
   std::uint64_t key_hash = 0;
   bool is_written = false;
   bool is_killed = false;
+  std::size_t element_bytes = 0;
   for (const Op& op : entry.ops) {
     if (concerns_all_keys(op)) {
       restart_measuring();
@@ -91,6 +96,7 @@ void Group::note_sizes_and_uses(const Entry& entry) {
       key = &op.key.object;
       key_hash = hash_key(*key);
       is_written = is_killed = false;
+      element_bytes = 0;
     }
     const CellKind kind = op.key.cell.kind();
     const bool is_kill = std::holds_alternative<Kill>(op.change);
@@ -104,25 +110,36 @@ void Group::note_sizes_and_uses(const Entry& entry) {
       data_size_.note_new_key(*key, key_hash);
     }
     data_size_.note(op, key_hash, is_first_write, entry.origin == self_);
-    if (is_kill || kind == CellKind::deadline) {
+    if (is_kill || is_deadline(kind)) {
       note_deadline(entry, op, key_hash);
     }
     if (is_first_write && key_uses_.is_on()) {
       key_uses_.note_write(key_hash);
+    }
+    if (const auto* const assign = std::get_if<Assign>(&op.change);
+        assign != nullptr && (is_element(kind) || kind == CellKind::json_node) &&
+        element_bytes < bulk_bytes) {
+      element_bytes += bytes_per_element + op.key.cell.subkey().size() + assign->bytes.size();
+      if (element_bytes >= bulk_bytes) {
+        data_size_.note_bulk_write(key_hash);
+      }
     }
     is_written = is_written || is_first_write;
     is_killed = is_killed || is_kill;
   }
 }
 
-// `op` sets or removes the deadline of its key.
+// `op` sets or removes the deadline of its key or field.
 void Group::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash) {
   const auto* const assign = std::get_if<Assign>(&op.change);
   std::int64_t deadline = assign != nullptr ? decode_deadline(assign->bytes) : never_expires;
   if (const DeadlineOffsets* const offsets = memtable_.offsets()) {
     deadline = offsets->local(entry.origin, deadline);
   }
-  data_size_.note_deadline(key_hash, deadline);
+  data_size_.note_deadline(key_hash, op.key.cell.kind(), deadline);
+  if (op.key.cell.kind() == CellKind::field_deadline) {
+    return;
+  }
   if (deadline != never_expires && volatile_keys_.is_on() &&
       is_evictable(*this, policy_, op.key.object, deadline)) {
     volatile_keys_.put({key_hash, deadline});

@@ -154,6 +154,25 @@ void eviction_meets_writes(Stage& stage) {
   }
 }
 
+void eviction_passes_restart(Stage& stage) {
+  start_cache(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
+  (void)stage.redis(1, "HSET session user ann token " + cached_value());
+  stage.settle();
+  stage.cluster().stop(1);
+  stage.run(second);
+  set_bound(stage, 1, room_for(1, EvictionPolicy::allkeys_lru));
+  stage.run(5 * second);
+  set_bound(stage, 1, room_for(50, EvictionPolicy::allkeys_lru));
+  hold_back_entries(stage, 0);
+  stage.start(1);
+  stage.run(second);
+  stage.expect_redis(1, "HSET session seen 1", wire::Result(std::int64_t{1}));
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  stage.expect_redis(0, "HLEN session", wire::Result(std::int64_t{0}));
+}
+
 void set_meets_eviction(Stage& stage) {
   stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
   start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
@@ -170,6 +189,23 @@ void set_meets_eviction(Stage& stage) {
   stage.run(5 * second);
   stage.settle();
   stage.expect_value(0, cached_key(0), "lasting");
+}
+
+void append_meets_eviction(Stage& stage) {
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no marks of evictions
+  start_cache(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
+  (void)stage.redis(1, "SET session " + cached_value() + " EX 1000");
+  stage.settle();
+  hold_back_entries(stage, 0);
+  set_bound(stage, 2, room_for(1, EvictionPolicy::allkeys_lru));
+  stage.run(500 * ms);
+  set_bound(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
+  stage.run(3 * second);
+  (void)stage.redis(1, "APPEND session x");
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  stage.expect_redis(1, "TTL session", wire::Result(std::int64_t{-2}));
 }
 
 void keys_expire_while_member_is_down(Stage& stage) {
@@ -228,9 +264,14 @@ constexpr std::array of_evictions{
     Scenario{"eviction_meets_writes",
              "an eviction also takes the writes of a member that hears of it late",
              eviction_meets_writes},
+    Scenario{"eviction_passes_restart",
+             "an eviction also takes the first writes of a member that had stopped gracefully",
+             eviction_passes_restart},
     Scenario{"set_meets_eviction",
              "under a volatile policy, a SET that clears the TTL survives a concurrent eviction",
              set_meets_eviction},
+    Scenario{"append_meets_eviction", "a late write that keeps the TTL is evicted with its key",
+             append_meets_eviction},
     Scenario{"keys_expire_while_member_is_down",
              "expired keys that wait for their delete displace no live key",
              keys_expire_while_member_is_down},
