@@ -73,6 +73,43 @@ def scenario_streams_keep_their_groups(lab):
     check_equal(run_all(a, "XREADGROUP GROUP workers ann COUNT 1 STREAMS next >")[0][0][1][0][0], b"4-1", "the next entry")
 
 
+def jobs_of(node, key):
+    """The pending and the deliverable jobs of group g, and all jobs. It delivers them."""
+    reads = run_all(node, *(f"XREADGROUP GROUP g w STREAMS {key} {start}" for start in "0>"))
+    lists = [reply[0][1] for reply in reads] + [ask(node, "XRANGE", key, "-", "+")]
+    return [[fields[1].decode() for _, fields in entries if isinstance(fields, list)] for entries in lists]
+
+
+def scenario_groups_follow_entries_to_new_ids(lab):
+    """where concurrent entries share IDs, each job stays pending, acknowledged or deliverable in every kind of copy"""
+    a, b = lab.cluster("a", "b", flags=["--allow-faults"])
+    with cut_off(a):
+        for node in a, b:
+            run_all(node, *(f"XADD {key} 5-{i} job {node.name}{i}" for key in ("small", "large") for i in range(2)))
+    a.wait_converged()
+    for key, count in ("small", 8), ("large", 3000):  # a backup has the large one in several records
+        run_all(a, *(f"XADD {key} 5-{i} job {i} padding {'x' * 1000}" for i in range(2, count)), f"XADD {key} 6-0 job last",
+                f"XGROUP CREATE {key} g 0", f"XREADGROUP GROUP g w COUNT {count - 2} STREAMS {key} >", f"XDEL {key} 5-2",
+                ("XACK", key, "g", "5-0", *(f"5-{i}" for i in range(3, count - 3))))
+    copies = [(a, "restored:{}"), (a, "copied:{}"), (a, "renamed:{}")]
+    for name, flags in ("records", []), ("files", ["--files"]):
+        backup, node = lab.path / f"{name}.backup", lab.node(name)
+        a.ok("backup", backup, *flags)
+        node.ok("restore", backup)
+        copies.append((node, "{}"))
+        for target in a, node:
+            said = target.kvctl("restore", backup).stderr
+            check("2 unchanged" in said and "differ" not in said, f"a restore over the same streams at {target.name}: {said}")
+    for key, count in ("small", 8), ("large", 3000):
+        run_all(a, ("RESTORE", f"restored:{key}", 0, ask(a, "DUMP", key)), f"COPY {key} copied:{key}")
+        run_all(a, f"RENAME {key} renamed:{key}")
+        for node, name in copies:
+            pending, deliverable, jobs = jobs_of(node, name.format(key))
+            check_equal((sorted(pending), deliverable, len(jobs)),
+                        ([str(count - 3), "a1", "b1"], [str(count - 2), str(count - 1), "last"], count + 2),
+                        f"{name.format(key)} at {node.name}")
+
+
 def scenario_registers_keep_all_values(lab):
     """DUMP, RENAME, an import and a restore into a strong key keep all values of a register, until a write replaces them"""
     a, b = lab.cluster("a", "b", flags=["--allow-faults"])

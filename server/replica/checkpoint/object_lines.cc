@@ -11,6 +11,7 @@
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream.h"
+#include "crdt/stream_copy.h"
 #include "crdt/string.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/deadline_clocks.h"
@@ -125,14 +126,13 @@ std::vector<std::pair<std::string, double>> ObjectLines::members_of(const Rows& 
 // Where an ID has several entries, the others get the next free IDs, as in a copy.
 std::vector<ObjectLines::Entry> ObjectLines::entries_of(const Rows& rows) {
   std::vector<Entry> entries;
-  StreamId least;
+  CopiedIds ids;
   for (const Row& row : rows) {
     if (row.name.kind() == CellKind::stream_entry) {
-      least = std::max(least, stream_id(row.name.subkey()));
-      for (const StreamEntry& entry : stream_entries(std::get<DottedCell>(row.value))) {
-        entries.push_back({least, entry.fields});
-        least = next_stream_id(least).value_or(last_stream_id);
-      }
+      ids.add(stream_id(row.name.subkey()), std::get<DottedCell>(row.value),
+              [&](const StreamId& id, const StreamEntry& entry) {
+                entries.push_back({id, entry.fields});
+              });
     }
   }
   return entries;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "crdt/list.h"
 #include "crdt/mv_register.h"
 #include "crdt/sorted_set.h"
+#include "crdt/stream_copy.h"
 #include "crdt/stream_group.h"
 #include "crdt/string.h"
 #include "crdt/varint.h"
@@ -29,6 +31,29 @@ std::string score_item(double score) {
   std::string item;
   put_double(item, score);
   return item;
+}
+
+// A group as a copy has it.
+struct CopiedGroup {
+  CopiedIds ids;
+  StreamId delivered;
+};
+
+// Reads the entries up to `last_pending` at least, because XCLAIM and XGROUP SETID leave pending
+// entries behind the last delivered one.
+CopiedGroup copy_of_group(const StreamGroup& group, const StreamId& last_pending,
+                          const ObjectRecords::ForEachEntry& entries) {
+  CopiedIds ids;
+  StreamId delivered = group.last();
+  entries([&](const StreamId& id, const DottedCell& entry) {
+    if (id <= delivered && !group.has_delivered(id, entry)) {
+      delivered = previous_stream_id(id).value_or(StreamId{});
+    }
+    ids.add(id, entry);
+    return id < std::max(delivered, last_pending);
+  });
+  delivered = ids.position(delivered);
+  return {std::move(ids), delivered};
 }
 
 }  // namespace
@@ -57,7 +82,7 @@ void ObjectRecords::add_fields(const ObjectKey& object, const Rows& cells, std::
 }
 
 std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectType type,
-                                              std::int64_t now_ms) const {
+                                              std::int64_t now_ms, std::string& mark) const {
   std::vector<std::string> items;
   const Rows& cells = rows_.at(type);
   switch (type) {
@@ -98,17 +123,16 @@ std::vector<std::string> ObjectRecords::items(const ObjectKey& object, ObjectTyp
         items.emplace_back(list_value(std::get<DottedCell>(cell.value)));
       }
       break;
-    case ObjectType::stream: {  // where an ID has several entries, the others get the next free IDs
-      StreamId least;
+    case ObjectType::stream: {
+      CopiedIds ids(stream_id(mark));
       for_each_entry([&](const StreamId& id, const DottedCell& cell) {
-        least = std::max(least, id);
-        for (const StreamEntry& entry : stream_entries(cell)) {
-          items.push_back(stream_subkey(least));
+        ids.add(id, cell, [&](const StreamId& copied, const StreamEntry& entry) {
+          items.push_back(stream_subkey(copied));
           items.push_back(encode_stream_entry(entry));
-          least = next_stream_id(least).value_or(last_stream_id);
-        }
+        });
         return true;
       });
+      mark = stream_subkey(ids.first_free());
       break;
     }
     case ObjectType::flag:
@@ -140,7 +164,7 @@ std::uint64_t ObjectRecords::write(const ObjectKey& object, ObjectType type, std
   if (found == rows_.end()) {
     return 0;
   }
-  std::vector<std::string> items = this->items(object, type, now_ms);
+  std::vector<std::string> items = this->items(object, type, now_ms, mark);
   if (items.empty() && type != ObjectType::flag && type != ObjectType::dw_flag) {
     return 0;  // a stream without entries, or a hash whose fields have ended
   }
@@ -178,6 +202,14 @@ void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& en
     return;
   }
   const Rows& cells = found->second;
+  const auto cells_with = [&](const std::string& prefix) {
+    const auto first =
+        std::ranges::lower_bound(cells, CellName(CellKind::stream_state, prefix), {}, &Row::name);
+    return std::span(first, std::find_if_not(first, cells.end(), [&](const Row& row) {
+                       return row.name.kind() == CellKind::stream_state &&
+                              row.name.subkey().starts_with(prefix);
+                     }));
+  };
   for (const auto& [name, value] : cells) {
     if (name.kind() != CellKind::stream_state) {
       break;  // the entries follow
@@ -192,43 +224,40 @@ void ObjectRecords::write_groups(const ObjectKey& object, const ForEachEntry& en
     }
     const std::string_view group_name = name.subkey().substr(1);
     const StreamGroup group(cell);
-    StreamId delivered = group.last();
-    entries([&](const StreamId& id, const DottedCell& entry) {
-      if (id > group.last()) {
-        return false;
-      }
-      if (!group.has_delivered(id, entry)) {
-        delivered = previous_stream_id(id).value_or(StreamId{});
-        return false;
-      }
-      return true;
-    });
+    const std::string consumers = consumers_prefix(group_name);
+    const std::string pendings = pending_prefix(group_name);
+    const auto pending_cells = cells_with(pendings);
+    const auto id_of = [&](const Row& row) {
+      return stream_id(row.name.subkey().substr(pendings.size()));
+    };
+    const auto [ids, delivered] = copy_of_group(
+        group, pending_cells.empty() ? StreamId{} : id_of(pending_cells.back()), entries);
     std::vector<std::string> head{std::string(group_name), stream_subkey(delivered), ""};
     put_signed(head.back(), group.entries_read);
     std::vector<std::string> items = head;
     std::uint64_t written = 0;
     std::uint64_t pending = 0;
     std::size_t bytes = 0;
-    for (const std::string& prefix : {consumers_prefix(group_name), pending_prefix(group_name)}) {
-      const bool is_pending = prefix.front() == 'p';
-      auto cell_of_group =
-          std::ranges::lower_bound(cells, CellName(CellKind::stream_state, prefix), {}, &Row::name);
-      for (; cell_of_group != cells.end() && cell_of_group->name.kind() == CellKind::stream_state &&
-             cell_of_group->name.subkey().starts_with(prefix);
-           ++cell_of_group) {
-        const auto& [part, content] = *cell_of_group;
-        if (pending > written && bytes >= record_bytes) {  // only the first record has `before` 0
-          append(object, RecordKind::stream_group, std::exchange(written, pending), items, out);
-          items = head;
-          bytes = 0;
-        }
-        const auto& dots = std::get<DottedCell>(content);
-        items.push_back(prefix.substr(0, 1).append(part.subkey().substr(prefix.size())));
-        items.push_back(is_pending ? encode_pending_entry(pending_entry(dots))
-                                   : encode_consumer(consumer_times(dots), true));
-        // A restore writes the key and the name of the group again with each of these cells.
-        bytes += object.key.size() + part.subkey().size() + items.back().size();
-        pending += is_pending ? 1 : 0;
+    const auto add = [&](const Row& row, std::string item, std::string payload) {
+      if (pending > written && bytes >= record_bytes) {  // only the first record has `before` 0
+        append(object, RecordKind::stream_group, std::exchange(written, pending), items, out);
+        items = head;
+        bytes = 0;
+      }
+      // A restore writes the key and the name of the group again with each of these cells.
+      bytes += object.key.size() + row.name.subkey().size() + payload.size();
+      items.push_back(std::move(item));
+      items.push_back(std::move(payload));
+    };
+    for (const Row& row : cells_with(consumers)) {
+      add(row, std::string("c").append(row.name.subkey().substr(consumers.size())),
+          encode_consumer(consumer_times(std::get<DottedCell>(row.value)), true));
+    }
+    for (const Row& row : pending_cells) {
+      for (const StreamId& id : ids.pending(id_of(row))) {
+        add(row, std::string("p").append(stream_subkey(id)),
+            encode_pending_entry(pending_entry(std::get<DottedCell>(row.value))));
+        ++pending;
       }
     }
     append(object, RecordKind::stream_group, written, items, out);

@@ -22,8 +22,9 @@ class ObjectRecords : public ObjectRows {
   explicit ObjectRecords(ObjectRows rows) : ObjectRows(std::move(rows)) {}
 
   // Appends a record with the value or the elements of this type. `before`: the number of elements
-  // in earlier records. `mark`: stands for the element of a list before this part. Fields that have
-  // ended by `now_ms` are left out. Returns the number of elements.
+  // in earlier records. `mark`: stands for the element of a list before this part, or is the first
+  // free ID of a stream. Fields that have ended by `now_ms` are left out. Returns the number of
+  // elements.
   std::uint64_t write(const ObjectKey& object, ObjectType type, std::int64_t now_ms,
                       std::uint64_t before, std::string& mark, std::string& out) const;
 
@@ -38,7 +39,7 @@ class ObjectRecords : public ObjectRows {
 
  private:
   [[nodiscard]] std::vector<std::string> items(const ObjectKey& object, ObjectType type,
-                                               std::int64_t now_ms) const;
+                                               std::int64_t now_ms, std::string& mark) const;
   void add_fields(const ObjectKey& object, const Rows& cells, std::int64_t now_ms,
                   std::vector<std::string>& items) const;
   void append(const ObjectKey& object, RecordKind kind, std::uint64_t before,

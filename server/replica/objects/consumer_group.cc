@@ -450,14 +450,16 @@ void ConsumerGroup::put_consumer(std::string_view consumer, const ConsumerTimes&
 
 // The entries of the copy have new dots, so the copy has delivered everything before the first
 // entry that the group has not delivered yet.
-void ConsumerGroup::copy(Object& from, Object& to) {
+void ConsumerGroup::copy(Object& from, Object& to, const CopiedIds& ids) {
   for (const std::string& name : names(from)) {
     const ConsumerGroup source(from, name);
     ConsumerGroup target(to, name);
-    target.create(source.delivered_upto(), source.group_.entries_read);
+    target.create(ids.position(source.delivered_upto()), source.group_.entries_read);
     std::vector<std::pair<StreamId, PendingEntry>> pending;
     source.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-      pending.emplace_back(id, entry);
+      for (const StreamId& copied : ids.pending(id)) {
+        pending.emplace_back(copied, entry);
+      }
       return true;
     });
     for (const Consumer& consumer : source.consumers()) {

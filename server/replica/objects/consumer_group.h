@@ -97,7 +97,7 @@ class ConsumerGroup {
   [[nodiscard]] bool needs(const StreamId& id) const;
 
   // Writes the groups of `from` for the copy of a stream whose entries are written already.
-  static void copy(Object& from, Object& to);
+  static void copy(Object& from, Object& to, const CopiedIds& ids);
 
  private:
   [[nodiscard]] CellKey cell(std::string_view subkey) const {

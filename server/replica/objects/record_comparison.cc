@@ -165,14 +165,29 @@ class RecordComparer {
     }
   }
 
+  // The map for the IDs that the record of a group names. Entries move within their millisecond.
+  CopiedIds ids_of_group() {
+    StreamId first = stream_id(items_[1]);
+    StreamId last = first;
+    for (std::size_t i = 3; i < items_.size(); i += 2) {
+      if (items_[i].front() == 'p') {
+        first = std::min(first, stream_id(items_[i].substr(1)));
+        last = std::max(last, stream_id(items_[i].substr(1)));
+      }
+    }
+    return for_each_apart(Stream(object_), {first.ms, 0}, last, [](const auto&, const auto&) {});
+  }
+
   void group() {
     const ConsumerGroup group(object_, std::string(items_[0]));
+    const CopiedIds ids = group.exists() ? ids_of_group() : CopiedIds();
     if (record_.before == 0) {
-      count(group.exists(), group.exists() && group.delivered_upto() == stream_id(items_[1]));
+      count(group.exists(),
+            group.exists() && ids.position(group.delivered_upto()) == stream_id(items_[1]));
     }
     for (std::size_t i = 3; group.exists() && i < items_.size(); i += 2) {
       if (items_[i].front() == 'p') {
-        const auto pending = group.pending(stream_id(items_[i].substr(1)));
+        const auto pending = group.pending(ids.original(stream_id(items_[i].substr(1))));
         count(pending.has_value(),
               pending && pending->consumer == decode_pending_entry(items_[i + 1]).consumer);
       }
@@ -193,14 +208,20 @@ wire::RecordComparison compare_record(Object& object, const ObjectRecord& record
 }
 
 std::map<StreamId, std::string> entries_apart(Object& object, const ObjectRecord& record) {
-  constexpr std::uint64_t furthest_move = 1024;
   std::map<StreamId, std::string> apart;
   if (!object.exists() || record.items.size() < 2) {
     return apart;
   }
   StreamId from = stream_id(record.items.front());
-  from.seq -= std::min(from.seq, furthest_move);
-  for_each_apart(Stream(object), from, stream_id(record.items[record.items.size() - 2]),
+  const Stream stream(object);
+  const auto cell = stream.entry(from);
+  const bool is_in_place =
+      cell && stream_entries(*cell).front().fields == decode_stream_entry(record.items[1]).fields;
+  const bool has_only_earlier_records = stream.size() == record.before;
+  if (!is_in_place && !has_only_earlier_records) {
+    from.seq = 0;  // any earlier entry of this millisecond may have moved it
+  }
+  for_each_apart(stream, from, stream_id(record.items[record.items.size() - 2]),
                  [&](const StreamId& id, const StreamEntry& entry) {
                    apart.emplace(id, encode_stream_entry(entry));
                  });

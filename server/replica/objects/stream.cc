@@ -301,18 +301,15 @@ std::uint64_t Stream::trim(const StreamTrim& rule) {
   return ids.size();
 }
 
-void for_each_apart(
+CopiedIds for_each_apart(
     const Stream& stream, const StreamId& first, const StreamId& last,
     const std::function<void(const StreamId& id, const StreamEntry& entry)>& visit) {
-  StreamId least;
+  CopiedIds ids;
   stream.for_each(first, last, [&](const StreamId& id, const DottedCell& cell) {
-    least = std::max(least, id);
-    for (const StreamEntry& entry : stream_entries(cell)) {
-      visit(least, entry);
-      least = next_stream_id(least).value_or(last_stream_id);
-    }
+    ids.add(id, cell, visit);
     return !stream.has_failed();
   });
+  return ids;
 }
 
 }  // namespace starling::replica

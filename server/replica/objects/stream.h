@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "crdt/stream.h"
+#include "crdt/stream_copy.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {
@@ -76,10 +77,10 @@ class Stream {
   std::string begin_;  // no entry has a lesser subkey
 };
 
-// Calls `visit` with every entry from `first` to `last`, in order, each under an ID of its own:
-// where an ID has several entries, the others get the next free IDs. For copies, which have one
-// entry for each ID.
-void for_each_apart(const Stream& stream, const StreamId& first, const StreamId& last,
-                    const std::function<void(const StreamId& id, const StreamEntry& entry)>& visit);
+// Calls `visit` with every entry from `first` to `last`, in order, under the ID that it has in a
+// copy. Returns the map of these IDs.
+CopiedIds for_each_apart(
+    const Stream& stream, const StreamId& first, const StreamId& last,
+    const std::function<void(const StreamId& id, const StreamEntry& entry)>& visit);
 
 }  // namespace starling::replica

@@ -37,14 +37,14 @@ using replica::Presence;
 namespace {
 
 // A copy of a group has delivered everything before the first entry that the group has not.
-void dump_groups(Object& stream, DumpWriter& dump) {
+void dump_groups(Object& stream, const CopiedIds& ids, DumpWriter& dump) {
   replica::Transaction& tx = stream.transaction();
   for (const std::string& name : replica::ConsumerGroup::names(stream)) {
     const replica::ConsumerGroup group(stream, name);
     if (!tx.charge(name.size())) {
       return;
     }
-    dump.add_group(name, group.delivered_upto(),
+    dump.add_group(name, ids.position(group.delivered_upto()),
                    group.entries_read().value_or(StreamGroup::unknown));
     for (const auto& consumer : group.consumers()) {
       if (tx.charge(consumer.name.size())) {
@@ -52,8 +52,10 @@ void dump_groups(Object& stream, DumpWriter& dump) {
       }
     }
     group.for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
-      dump.add_pending(id, entry);
-      return tx.charge(entry.consumer.size());
+      return std::ranges::all_of(ids.pending(id), [&](const StreamId& copied) {
+        dump.add_pending(copied, entry);
+        return tx.charge(entry.consumer.size());
+      });
     });
   }
 }
@@ -93,12 +95,12 @@ std::string dump_of(Object object) {
       const replica::Stream stream(object);
       add({});
       add(encode_stream_state(stream.state()));
-      replica::for_each_apart(stream, {}, last_stream_id,
-                              [&](const StreamId& id, const StreamEntry& entry) {
-                                add(stream_subkey(id));
-                                add(encode_stream_entry(entry));
-                              });
-      dump_groups(object, dump);
+      const CopiedIds ids = replica::for_each_apart(
+          stream, {}, last_stream_id, [&](const StreamId& id, const StreamEntry& entry) {
+            add(stream_subkey(id));
+            add(encode_stream_entry(entry));
+          });
+      dump_groups(object, ids, dump);
       break;
     }
     case ObjectType::mv_register:

@@ -69,11 +69,11 @@ void copy_remove_wins(Object from, Object& to) {
 
 // The copy of a group holds its pending entries in memory. By then a long command has written a
 // part, and can no longer be refused.
-void charge_pending_entries(Object& stream) {
+void charge_pending_entries(Object& stream, const CopiedIds& ids) {
   for (const std::string& name : replica::ConsumerGroup::names(stream)) {
     replica::ConsumerGroup(stream, name)
-        .for_each_pending({}, last_stream_id, [&](const StreamId&, const PendingEntry& entry) {
-          return stream.transaction().charge(entry.consumer.size());
+        .for_each_pending({}, last_stream_id, [&](const StreamId& id, const PendingEntry& entry) {
+          return stream.transaction().charge(ids.pending(id).size() * entry.consumer.size());
         });
   }
 }
@@ -83,12 +83,12 @@ void copy_stream(Object from, Object& to) {
   const replica::Stream source(from);
   const StreamState state = source.state();
   std::vector<std::pair<StreamId, std::string>> entries;
-  replica::for_each_apart(source, {}, last_stream_id,
-                          [&](const StreamId& id, const StreamEntry& entry) {
-                            entries.emplace_back(id, encode_stream_entry(entry));
-                            from.transaction().charge(entries.back().second.size());
-                          });
-  charge_pending_entries(from);
+  const CopiedIds ids = replica::for_each_apart(
+      source, {}, last_stream_id, [&](const StreamId& id, const StreamEntry& entry) {
+        entries.emplace_back(id, encode_stream_entry(entry));
+        from.transaction().charge(entries.back().second.size());
+      });
+  charge_pending_entries(from, ids);
   to.clear_for(ObjectType::stream);
   replica::Stream target(to);
   target.set_state(state);
@@ -96,7 +96,7 @@ void copy_stream(Object from, Object& to) {
     target.put(id, decode_stream_entry(entry), {.base = replica::Presence::absent});
   }
   from.transaction().discard(std::move(entries), entries.size());
-  replica::ConsumerGroup::copy(from, to);
+  replica::ConsumerGroup::copy(from, to, ids);
 }
 
 // Writes the visible value and its deadline under another key. It copies what this node sees: a
