@@ -1,12 +1,13 @@
 """Copies arrive whole, or their keys are named: DUMP and RESTORE, backups, imports and the mirror."""
 
 import json
+import re
 import resource
 import subprocess
 
 from feeds import Service, addresses, run_all
 from harness import BIN, check, check_contains, check_equal, check_in_time, cut_off, eventually
-from shards import ask
+from shards import ShardedCluster, ask
 
 SMALL = "--memory", "32M"
 BOUND_MIB = 140  # of a node with these flags (docs/reference/memory.md)
@@ -187,6 +188,30 @@ def scenario_refused_keys_are_named(lab):
             said = node.fails(7, command, lab.path / file, "-o", output)
             check(all(key in said for key in large) and "--max-value" in said, said)
         check_equal(ask(node, "DBSIZE"), 2000, f"keys after the {command}")
+
+
+def scenario_evictions_fail_a_restore_or_import(lab):
+    """a restore or import during which any shard evicts ends with exit code 7; earlier evictions and a dry run do not count"""
+    a, backup, export, commands = lab.node("a"), lab.path / "b.backup", lab.path / "e.ndjson", lab.path / "c.aof"
+    keys, value = [f"{{a}}{i}" for i in range(8000)], "x" * 1000
+    run_all(a, *(("SET", key, value) for key in keys))
+    a.ok("backup", backup)
+    a.ok("export", export)
+    commands.write_bytes("".join(f"*3\r\n$3\r\nSET\r\n${len(key)}\r\n{key}\r\n$1000\r\n{value}\r\n" for key in keys).encode())
+    cluster = ShardedCluster(lab, flags=("--max-data", "1M", "--maxmemory-policy", "allkeys-lru"))
+    cache = cluster.owner("{a}").nodes[0]
+    other = next(node for node in cluster.nodes if node is not cache)
+    for command, file, remedy in ("restore", backup, "--replace"), ("import", export, "again"), ("import", commands, "again"):
+        said = other.fails(7, command, file)
+        check(re.search(r"evicted \d+ keys", said) and "--max-data" in said and remedy in said, said)
+        other.ok(command, file, "--dry-run")
+    for node in cluster.nodes:
+        run_all(node, "ACL SETUSER keys on >secret ~* +restore")
+    cache.ok("--user", "keys", "restore", backup, "--keys", "*", env={"KVCTL_PASSWORD": "secret"})  # may not read the figure
+    run_all(cache, "CONFIG SET maxmemory 100mb")
+    other.ok("restore", backup, "--replace")
+    other.ok("import", export)
+    check_equal(ask(cache, "EXISTS", *keys), len(keys), "keys after the bound was raised")
 
 
 def scenario_mirror_passes_refused_keys(lab):

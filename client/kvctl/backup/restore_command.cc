@@ -23,6 +23,7 @@
 #include "client/kvctl/backup/restore_report.h"
 #include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/backup/snapshot_copy.h"
+#include "client/kvctl/base/eviction_check.h"
 #include "client/kvctl/base/shards.h"
 #include "wire/restore.h"
 
@@ -55,6 +56,7 @@ class RestoreRun {
         loader_(session, [this](const KeyOutcome& key) { on_key(key); }) {}
 
   NodeQueries& node() { return loader_.node(); }
+  [[nodiscard]] const cli::Session& session() const { return session_; }
 
   // True if the shard has none of the nodes that wrote one of its backups.
   bool is_rebuilt() {
@@ -346,9 +348,10 @@ void keep_rebuilt(std::list<RestoreRun>& runs) {
 }
 
 // The users of the first shard come back only when all shards have their keys, so a run that has
-// failed can be repeated with the same login.
+// failed can be repeated with the same login. `evicted` is set if keys were evicted meanwhile.
 std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invocation& call,
-                                           const RestoreSources& sources, RestoreReport& report) {
+                                           const RestoreSources& sources, RestoreReport& report,
+                                           std::optional<cli::Failure>& evicted) {
   std::list<RestoreRun> runs;
   for (cli::Shard& shard : shards) {
     std::vector<const RestoreSource*> overlapping;
@@ -377,13 +380,21 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
     return found;
   };
   std::optional<cli::Failure> failure;
+  cli::EvictionCheck evictions;
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.check_cluster(any_has_keys);
-  }
-  for (const auto step : {&RestoreRun::restore_keys, &RestoreRun::restore_cluster_data}) {
-    for (RestoreRun& run : runs) {
-      failure = failure ? failure : (run.*step)();
+    if (!failure && !call.has("--dry-run")) {
+      evictions.watch(run.session());
     }
+  }
+  for (RestoreRun& run : runs) {
+    failure = failure ? failure : run.restore_keys();
+  }
+  if (!failure) {  // before the restored users can take away the permission to ask
+    evicted = evictions.failure("restore", "restore again with --replace");
+  }
+  for (RestoreRun& run : runs) {
+    failure = failure ? failure : run.restore_cluster_data();
   }
   return failure;
 }
@@ -414,11 +425,13 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
   }
   auto shards = RecordLoader::find_shards(session);
   RestoreReport report(globals, call.has("--dry-run"), call.has("--replace"));
+  std::optional<cli::Failure> evicted;
   if (const auto failure =
-          shards ? restore_shards(*shards, call, *sources, report) : shards.error()) {
+          shards ? restore_shards(*shards, call, *sources, report, evicted) : shards.error()) {
     return fail(globals, *failure);
   }
-  return report.finish(sources->file);
+  const int exit = report.finish(sources->file);
+  return evicted ? fail(globals, *evicted) : exit;
 }
 
 }  // namespace starling::backup

@@ -164,6 +164,9 @@ std::expected<StatusView, std::string> parse_status(std::string_view json) {
   view.certificate_expires = text(document, "certificate_expires");
   view.disk_format = number(document, "disk_format", 0);
   view.cells = number(document, "cells", -1);
+  if (const auto data = document.find("data"); data != document.end()) {
+    view.evicted_keys = number(*data, "evicted_keys", -1);
+  }
   add_texts(document, "reasons", view.reasons);
   add_texts(document, "predecessors", view.predecessors);
   view.stalled = text(document, "stalled");

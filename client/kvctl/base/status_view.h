@@ -91,6 +91,7 @@ struct StatusView {
   std::string certificate_expires;  // of the asked node; empty without TLS
   std::string stalled;  // why the node does not accept entries of a peer; empty if it accepts all
   std::int64_t cells = -1;
+  std::int64_t evicted_keys = -1;    // since the node started; -1 without --max-data
   std::vector<std::string> reasons;  // why the node is not ready, or problems of a ready node
   std::vector<MemberView> members;
   std::vector<std::string> predecessors;  // node ids

@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <functional>
 #include <optional>
 #include <system_error>
 #include <utility>
@@ -14,8 +15,10 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/kvctl/base/eviction_check.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/import/aof_import.h"
 #include "client/kvctl/import/aof_manifest.h"
@@ -245,6 +248,63 @@ Failure directory_failure(const std::string& path) {
                                       : fmt::format("{}", fmt::join(files, ", or ")));
 }
 
+int import_text(Session& session, const Invocation& call, const std::string& path,
+                ByteSource& source) {
+  const Globals& globals = session.globals();
+  if (const auto problem = problem_of_text(path, source)) {
+    return fail(globals, *problem);
+  }
+  auto options = line_import_options(session, call);
+  if (!options) {
+    return fail(globals, options.error());
+  }
+  if (auto decoded = source.decode(call.option("--encoding")); !decoded) {
+    return fail(globals, import_usage("import: " + decoded.error()));
+  }
+  const TextForm form = form_of(source);
+  if (form == TextForm::table && source.peek(512).contains(std::string(2, '\0'))) {
+    return fail(globals, import_failure(
+                             fmt::format("import: {} is a binary file of an unknown format", path),
+                             "kvctl reads dumps, append-only files, JSON and CSV; convert a text "
+                             "in UTF-32 to UTF-8"));
+  }
+  if (form == TextForm::json && !call.has("--key") && is_reformatted_export(source)) {
+    JsonRecords json(source);
+    const NextRecord next = [&](Record& record) { return json.next_exported(record, globals.db); };
+    return import_records(session, std::move(*options), next, source);
+  }
+  if (form != TextForm::exported || call.has("--key")) {
+    options->options_shape_keys = true;
+    return import_foreign_text(session, call, source,
+                               form == TextForm::table ? form : TextForm::json,
+                               std::move(*options));
+  }
+  return import_records(session, std::move(*options), exported_lines(source, globals.db), source);
+}
+
+// Runs an import, which fails if keys are evicted meanwhile. Ctrl-C ends --follow without this
+// check.
+int import_unless_evicted(Session& session, const Invocation& call,
+                          const std::function<int()>& load) {
+  if (call.has("--dry-run") || (call.has("--follow") && !call.has("--until-caught-up"))) {
+    return load();
+  }
+  EvictionCheck evictions;
+  for (const Shard& shard : all_shards(session).value_or(Shards())) {
+    evictions.watch(shard.session);
+  }
+  const int exit = load();
+  if (exit != exit_ok && exit != exit_refused) {
+    return exit;
+  }
+  const bool resumes = call.has("--journal") || call.has("--session");
+  const auto failure =
+      evictions.failure("import", call.has("--follow") ? "import again with --fresh"
+                                  : resumes ? "import again with a new --journal or --session"
+                                            : "import again");
+  return failure ? fail(session.globals(), *failure) : exit;
+}
+
 }  // namespace
 
 int run_import(Session& session, const Invocation& call) {
@@ -252,15 +312,18 @@ int run_import(Session& session, const Invocation& call) {
   if (call.args.empty() == !call.has("--from-redis")) {
     return fail(globals, import_usage("import: requires either a file or --from-redis ADDR"));
   }
+  const auto checked = [&](const auto& load) { return import_unless_evicted(session, call, load); };
   if (call.args.empty()) {
     const auto problem =
         problem_of_call(call, call.has("--follow") ? ImportSource::followed : ImportSource::server);
-    return problem ? fail(globals, *problem) : import_from_redis(session, call);
+    return problem ? fail(globals, *problem)
+                   : checked([&] { return import_from_redis(session, call); });
   }
   const std::string& path = call.args.front();
   if (is_append_only_folder(path)) {
     const auto problem = problem_of_call(call, ImportSource::commands);
-    return problem ? fail(globals, *problem) : import_append_only_folder(session, call, path);
+    return problem ? fail(globals, *problem)
+                   : checked([&] { return import_append_only_folder(session, call, path); });
   }
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) {
@@ -277,41 +340,14 @@ int run_import(Session& session, const Invocation& call) {
     return fail(globals, *problem);
   }
   if (kind == ImportSource::dump) {
-    return import_dump_of_redis(session, call, path, std::move(*source));
+    return checked([&] { return import_dump_of_redis(session, call, path, std::move(*source)); });
   }
   source->read_once();
   if (kind == ImportSource::commands) {
-    return import_append_only_file(session, call, path, std::move(*source));
+    return checked(
+        [&] { return import_append_only_file(session, call, path, std::move(*source)); });
   }
-  if (const auto problem = problem_of_text(path, *source)) {
-    return fail(globals, *problem);
-  }
-  auto options = line_import_options(session, call);
-  if (!options) {
-    return fail(globals, options.error());
-  }
-  if (auto decoded = source->decode(call.option("--encoding")); !decoded) {
-    return fail(globals, import_usage("import: " + decoded.error()));
-  }
-  const TextForm form = form_of(*source);
-  if (form == TextForm::table && source->peek(512).contains(std::string(2, '\0'))) {
-    return fail(globals, import_failure(
-                             fmt::format("import: {} is a binary file of an unknown format", path),
-                             "kvctl reads dumps, append-only files, JSON and CSV; convert a text "
-                             "in UTF-32 to UTF-8"));
-  }
-  if (form == TextForm::json && !call.has("--key") && is_reformatted_export(*source)) {
-    JsonRecords json(*source);
-    const NextRecord next = [&](Record& record) { return json.next_exported(record, globals.db); };
-    return import_records(session, std::move(*options), next, *source);
-  }
-  if (form != TextForm::exported || call.has("--key")) {
-    options->options_shape_keys = true;
-    return import_foreign_text(session, call, *source,
-                               form == TextForm::table ? form : TextForm::json,
-                               std::move(*options));
-  }
-  return import_records(session, std::move(*options), exported_lines(*source, globals.db), *source);
+  return checked([&] { return import_text(session, call, path, *source); });
 }
 
 }  // namespace starling::cli
