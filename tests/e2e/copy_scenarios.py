@@ -101,6 +101,10 @@ def scenario_groups_follow_entries_to_new_ids(lab):
         for target in a, node:
             said = target.kvctl("restore", backup).stderr
             check("2 unchanged" in said and "differ" not in said, f"a restore over the same streams at {target.name}: {said}")
+    a.ok("export", lab.path / "e.ndjson")
+    imported = lab.node("imported")
+    imported.ok("import", lab.path / "e.ndjson")
+    check_equal(ask(imported, "XRANGE", "large", "-", "+"), ask(node, "XRANGE", "large", "-", "+"), "an export in several pages")
     for key, count in ("small", 8), ("large", 3000):
         run_all(a, ("RESTORE", f"restored:{key}", 0, ask(a, "DUMP", key)), f"COPY {key} copied:{key}")
         run_all(a, f"RENAME {key} renamed:{key}")

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 
 #include "crdt/internal_db.h"
 #include "server/replica/base/row_keys.h"
@@ -78,14 +79,20 @@ class ExportPage {
     return large;
   }
 
-  // Returns the first element that did not fit on the page; nullopt if all did.
+  // Returns the first element that did not fit on the page; nullopt if all did. The name of an
+  // entry of a stream is followed by the first free ID, here and in `from`.
   std::optional<CellName> write_elements(const ObjectKey& object, const CellName& from,
                                          const ObjectLines& whole, ObjectType type) {
-    ElementReader elements(*done_.snapshot, done_, object, from);
+    const std::size_t id_bytes = stream_subkey({}).size();
+    const bool has_free_id = type == ObjectType::stream && from.subkey().size() == 2 * id_bytes;
+    ElementReader elements(
+        *done_.snapshot, done_, object,
+        has_free_id ? CellName(from.kind(), from.subkey().substr(0, id_bytes)) : from);
     auto next = elements.next();
-    ObjectLines part(whole.for_a_part());
+    ObjectLines part(whole.for_a_part(),
+                     has_free_id ? stream_id(from.subkey().substr(id_bytes)) : StreamId());
     while (next && !is_full()) {
-      part = ObjectLines(whole.for_a_part());
+      part = ObjectLines(whole.for_a_part(), part.next_free_id());
       std::size_t bytes = 0;
       for (std::size_t i = 0; next && i < items_per_line && bytes < bytes_per_line; ++i) {
         bytes += elements.take(*next, part);
@@ -95,6 +102,9 @@ class ExportPage {
     }
     if (!next) {
       part.finish(object, type, params_.now_ms, done_.items);
+    } else if (type == ObjectType::stream) {
+      next =
+          CellName(next->kind(), std::string(next->subkey()) + stream_subkey(part.next_free_id()));
     }
     return next;
   }

@@ -124,10 +124,14 @@ std::vector<std::pair<std::string, double>> ObjectLines::members_of(const Rows& 
 }
 
 // Where an ID has several entries, the others get the next free IDs, as in a copy.
-std::vector<ObjectLines::Entry> ObjectLines::entries_of(const Rows& rows) {
+std::vector<ObjectLines::Entry> ObjectLines::entries() const {
   std::vector<Entry> entries;
-  CopiedIds ids;
-  for (const Row& row : rows) {
+  const auto rows = rows_.find(ObjectType::stream);
+  if (rows == rows_.end()) {
+    return entries;
+  }
+  CopiedIds ids(first_free_);
+  for (const Row& row : rows->second) {
     if (row.name.kind() == CellKind::stream_entry) {
       ids.add(stream_id(row.name.subkey()), std::get<DottedCell>(row.value),
               [&](const StreamId& id, const StreamEntry& entry) {
@@ -136,6 +140,11 @@ std::vector<ObjectLines::Entry> ObjectLines::entries_of(const Rows& rows) {
     }
   }
   return entries;
+}
+
+StreamId ObjectLines::next_free_id() const {
+  const std::vector<Entry> all = entries();
+  return all.empty() ? first_free_ : next_stream_id(all.back().id).value_or(last_stream_id);
 }
 
 // An object may expire between two pages. Then its later lines have the shortest TTL.
@@ -232,7 +241,7 @@ void ObjectLines::write(const ObjectKey& object, ObjectType type, std::int64_t n
           write_scored_member);
     case ObjectType::stream:
       return add_arrays(
-          entries_of(rows), [](const Entry& entry) { return entry.fields.size(); },
+          entries(), [](const Entry& entry) { return entry.fields.size(); },
           [](JsonWriter& json, const Entry& entry) { write_entry(json, entry.id, entry.fields); });
     case ObjectType::none:
       return;
@@ -244,9 +253,7 @@ void ObjectLines::finish(const ObjectKey& object, ObjectType type, std::int64_t 
   if (type != ObjectType::stream) {
     return;
   }
-  const auto rows = rows_.find(type);
-  const auto entries = rows == rows_.end() ? std::vector<Entry>() : entries_of(rows->second);
-  if (entries.empty() || entries.back().id < last_id_) {
+  if (const std::vector<Entry> all = entries(); all.empty() || all.back().id < last_id_) {
     lines.push_back(object_line(object, type, ttl_ms(now_ms), [&](JsonWriter& json) {
       json.begin_array();
       json.end_array();

@@ -26,7 +26,10 @@ inline constexpr std::size_t bytes_per_line = 1u << 20;
 class ObjectLines : public ObjectRows {
  public:
   using ObjectRows::ObjectRows;
-  explicit ObjectLines(ObjectRows rows) : ObjectRows(std::move(rows)) {}
+  // `first_free`: for a later part of a stream, as in CopiedIds.
+  explicit ObjectLines(ObjectRows rows, const StreamId& first_free = {})
+      : ObjectRows(std::move(rows)), first_free_(first_free) {}
+  [[nodiscard]] StreamId next_free_id() const;  // for the part after this one
 
   // Appends the lines of the object. `type` is the visible type.
   void write(const ObjectKey& object, ObjectType type, std::int64_t now_ms,
@@ -43,12 +46,14 @@ class ObjectLines : public ObjectRows {
   };
   static std::vector<std::string_view> elements_of(ObjectType type, const Rows& rows);
   static std::vector<std::pair<std::string, double>> members_of(const Rows& rows);
-  static std::vector<Entry> entries_of(const Rows& rows);
+  [[nodiscard]] std::vector<Entry> entries() const;
   static std::string text_of(const Counted& value);
 
   [[nodiscard]] std::optional<std::int64_t> ttl_ms(std::int64_t now_ms) const;
   void write_hash(const ObjectKey& object, const Rows& rows, std::int64_t now_ms,
                   std::optional<std::int64_t> left, std::vector<std::string>& lines) const;
+
+  StreamId first_free_;
 };
 
 }  // namespace starling::replica
