@@ -12,12 +12,17 @@ starling_library(starling_client
     src/engine.cc
     src/engine_connection.cc
     src/feed_reader.cc
+    src/lease.cc
+    src/lock.cc
     src/pipelines.cc
     src/redis_reply.cc
     src/router.cc
     src/routing.cc
+    src/session_calls.cc
     src/session_tokens.cc
+    src/stream.cc
     src/subscriber.cc
+    src/wakeup.cc
     src/watch.cc
   DEPS starling_wire starling_tls starling_crdt lib::asio)
 target_include_directories(starling_client PUBLIC

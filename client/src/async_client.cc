@@ -3,12 +3,14 @@
 
 #include <asio/associated_executor.hpp>
 #include <asio/async_result.hpp>
+#include <asio/co_spawn.hpp>
 #include <asio/post.hpp>
 #include <asio/prefer.hpp>
 #include <asio/use_awaitable.hpp>
 #include <starling/async_client.h>
 
 #include "client/src/dispatcher.h"
+#include "client/src/lease.h"
 #include "client/src/pipelines.h"
 
 namespace starling {
@@ -71,7 +73,45 @@ asio::awaitable<Result<std::int64_t>> least_count_on(std::weak_ptr<Dispatcher> d
   co_return least;
 }
 
+asio::awaitable<Result<bool>> release_lease(std::shared_ptr<Lease> lease) {
+  if (!lease || !lease->end()) {
+    co_return false;
+  }
+  std::vector<Command> commands(1, lease->release_command());
+  const CallOptions options = lease->release_options();
+  const auto reply = co_await execute_on(lease->dispatcher(), std::move(commands), options);
+  if (!reply) {
+    co_return std::unexpected(reply.error());
+  }
+  co_return Decoder<FromRedis<bool>>::decode_value(reply->values.front());
+}
+
 }  // namespace
+
+asio::awaitable<Result<AsyncLock>> AsyncLock::acquire(std::weak_ptr<Dispatcher> dispatcher,
+                                                      std::string key, LockOptions options) {
+  auto alive = dispatcher.lock();
+  if (!alive) {
+    co_return std::unexpected(closed_error());
+  }
+  const Engine::Strand strand = alive->strand();
+  auto spawned =
+      asio::co_spawn(strand, Lease::acquire(std::move(alive), std::move(key), std::move(options)),
+                     asio::use_awaitable);
+  auto lease = co_await std::move(spawned);
+  if (!lease) {
+    co_return std::unexpected(std::move(lease.error()));
+  }
+  co_return AsyncLock(std::move(*lease));
+}
+
+AsyncLock::~AsyncLock() {
+  if (lease_ && lease_->end()) {
+    lease_->release_without_waiting();
+  }
+}
+
+asio::awaitable<Result<bool>> AsyncLock::release() { return release_lease(lease_); }
 
 AsyncClient::AsyncClient(const asio::any_io_executor& executor, Options options)
     : dispatcher_(Dispatcher::start(executor, std::move(options))) {}
@@ -96,6 +136,10 @@ asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
     std::size_t replicas, std::chrono::milliseconds timeout) {
   return least_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
                         replica_wait_call(*dispatcher_, timeout));
+}
+
+asio::awaitable<Result<AsyncLock>> AsyncClient::lock(std::string key, LockOptions options) {
+  return AsyncLock::acquire(dispatcher_, std::move(key), std::move(options));
 }
 
 std::string AsyncClient::token() const { return dispatcher_->token(); }

@@ -34,7 +34,12 @@ AsyncWatch::~AsyncWatch() {
 
 asio::awaitable<Result<std::vector<KeyChange>>> AsyncWatch::next(
     std::chrono::milliseconds timeout) {
-  return run_on_strand(reader_, reader_->next(timeout));
+  return next(timeout, {});
+}
+
+asio::awaitable<Result<std::vector<KeyChange>>> AsyncWatch::next(std::chrono::milliseconds timeout,
+                                                                 std::stop_token stop) {
+  return run_on_strand(reader_, reader_->next(timeout, std::move(stop)));
 }
 
 asio::awaitable<Result<RedisReplies>> AsyncWatch::run(std::vector<RedisCommand> commands) {
@@ -66,7 +71,12 @@ AsyncSubscription::~AsyncSubscription() {
 
 asio::awaitable<Result<std::vector<ChannelMessage>>> AsyncSubscription::next(
     std::chrono::milliseconds timeout) {
-  return run_on_strand(subscriber_, subscriber_->next(timeout));
+  return next(timeout, {});
+}
+
+asio::awaitable<Result<std::vector<ChannelMessage>>> AsyncSubscription::next(
+    std::chrono::milliseconds timeout, std::stop_token stop) {
+  return run_on_strand(subscriber_, subscriber_->next(timeout, std::move(stop)));
 }
 
 }  // namespace starling

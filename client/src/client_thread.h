@@ -8,8 +8,10 @@
 #include <unistd.h>
 #include <utility>
 
+#include <asio/co_spawn.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
+#include <asio/use_future.hpp>
 
 #include "client/src/dispatcher.h"
 
@@ -36,6 +38,14 @@ class ClientThread {
   ClientThread& operator=(const ClientThread&) = delete;
 
   [[nodiscard]] const std::shared_ptr<Dispatcher>& dispatcher() const { return dispatcher_; }
+
+  template <typename T>
+  Result<T> run_and_wait(asio::awaitable<Result<T>> work) const {
+    if (is_inherited()) {
+      return std::unexpected(inherited_error());
+    }
+    return asio::co_spawn(dispatcher_->strand(), std::move(work), asio::use_future).get();
+  }
 
   // A child process has a copy of everything but the thread.
   [[nodiscard]] bool is_inherited() const { return ::getpid() != process_; }

@@ -161,6 +161,9 @@ Error from_wire(wire::Error error) {
   if (converted.reason == ErrorReason::none) {
     converted.reason = reason_of_old_node(converted);
   }
+  if (converted.message.starts_with("BUSYGROUP ")) {
+    converted.reason = ErrorReason::group_exists;
+  }
   converted.maybe_applied = converted.reason == ErrorReason::already_applied ||
                             converted.reason == ErrorReason::outcome_unknown;
   if (converted.reason == ErrorReason::write_in_query) {  // the node's advice is about the protocol

@@ -4,10 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include <asio/co_spawn.hpp>
 #include <asio/dispatch.hpp>
 #include <asio/post.hpp>
 
 #include "client/src/convert.h"
+#include "client/src/session_calls.h"
 
 namespace starling {
 namespace {
@@ -17,6 +19,7 @@ using namespace std::chrono_literals;
 constexpr auto tick_interval = 20ms;
 constexpr auto routes_ttl = 10s;
 constexpr auto routes_ttl_after_failure = 1s;
+constexpr std::size_t max_idle_spares = 64;
 
 std::size_t size_of(const std::vector<Command>& commands) {
   std::size_t bytes = 0;
@@ -36,7 +39,8 @@ std::chrono::milliseconds bounded(std::chrono::milliseconds time) {
 
 Options bounded(Options options) {
   for (std::chrono::milliseconds* time :
-       {&options.deadline, &options.connect_timeout, &options.retry_for, &options.home_patience}) {
+       {&options.deadline, &options.connect_timeout, &options.retry_for, &options.home_patience,
+        &options.reply_margin}) {
     *time = bounded(*time);
   }
   options.window = std::max<std::size_t>(options.window, 1);
@@ -48,7 +52,35 @@ Options bounded(Options options) {
 
 void fail_call(Engine::Call& call, Error error) { call.handler(std::unexpected(std::move(error))); }
 
-Error closed_error() { return {ErrorCode::closed, "the client was closed"}; }
+// Lets a stop request answer the call, unless the engine is first. The engine keeps the call until
+// its answer or deadline, but does not send it any more.
+void make_cancellable(Engine::Call& call, const Engine::Strand& strand) {
+  struct State {
+    Engine::Handler handler;  // on the strand; empty after the answer
+    std::optional<std::stop_callback<std::function<void()>>> on_stop;
+  };
+  const auto answer = [](Engine::Handler& handler, Result<Reply> result) {
+    if (handler) {
+      std::exchange(handler, nullptr)(std::move(result));
+    }
+  };
+  Error error = cancelled_error();
+  error.maybe_applied = std::ranges::any_of(call.request.commands, [&](const auto& command) {
+    return wire::is_write(command.code) || (call.is_pipeline() && !call.retry_elsewhere);
+  });
+  const auto state = std::make_shared<State>();
+  state->handler = std::move(call.handler);
+  state->on_stop.emplace(call.stop, [weak = std::weak_ptr(state), strand, error, answer] {
+    asio::post(strand, [weak, error, answer] {
+      if (const auto open = weak.lock()) {
+        answer(open->handler, std::unexpected(error));
+      }
+    });
+  });
+  call.handler = [state, answer](Result<Reply> result) {
+    answer(state->handler, std::move(result));
+  };
+}
 
 bool is_transient(const Error& error) {
   return error.code == ErrorCode::timeout || error.code == ErrorCode::unreachable ||
@@ -77,8 +109,33 @@ std::shared_ptr<Dispatcher> Dispatcher::start(const asio::any_io_executor& execu
 
 std::shared_ptr<Dispatcher> Dispatcher::sibling(const asio::any_io_executor& executor) const {
   std::shared_ptr<Dispatcher> self(new Dispatcher(executor, options_, state_));
-  self->seed_ = self->make_target({}, options_);
+  Options options = options_;
+  {
+    const std::lock_guard lock(state_->mutex);
+    std::vector<EndpointStatus> known = seed_->router->status();
+    std::ranges::rotate(known, std::ranges::find(known, true, &EndpointStatus::is_current));
+    options.endpoints.clear();
+    std::ranges::transform(known, std::back_inserter(options.endpoints), &EndpointStatus::address);
+  }
+  self->seed_ = self->make_target({}, std::move(options));
   return self;
+}
+
+std::shared_ptr<Dispatcher> Dispatcher::take_spare() {
+  if (spares_.empty()) {
+    return sibling(strand_);
+  }
+  auto spare = std::move(spares_.back());
+  spares_.pop_back();
+  return spare;
+}
+
+void Dispatcher::keep_spare(std::shared_ptr<Dispatcher> spare) {
+  if (closed_ || spares_.size() >= max_idle_spares) {
+    spare->close();
+  } else {
+    spares_.push_back(std::move(spare));
+  }
 }
 
 Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options,
@@ -103,8 +160,24 @@ Engine::Call Dispatcher::new_call(const CallOptions& options) const {
 
 void Dispatcher::submit(std::vector<Command> commands, const CallOptions& options,
                         Engine::Handler handler) {
+  if (options.stop.stop_requested()) {
+    asio::post(strand_, [handler = std::move(handler)]() mutable {
+      handler(std::unexpected(cancelled_error()));
+    });
+    return;
+  }
+  if (needs_redis_session(commands)) {
+    asio::co_spawn(strand_,
+                   run_in_redis_session(shared_from_this(), std::move(commands.front()), options),
+                   [handler = std::move(handler)](const std::exception_ptr& thrown,
+                                                  Result<Reply> reply) mutable {
+                     handler(thrown ? std::unexpected(closed_error()) : std::move(reply));
+                   });
+    return;
+  }
   Call call = new_call(options);
   call.handler = std::move(handler);
+  call.stop = options.stop;
   call.bytes = size_of(commands);
   if (options.operation) {
     call.request.op_id = OpId{options.operation->session, options.operation->sequence};
@@ -114,6 +187,9 @@ void Dispatcher::submit(std::vector<Command> commands, const CallOptions& option
   }
   call.request.commands = to_wire(std::move(commands));
   asio::post(strand_, [self = shared_from_this(), call = std::move(call)]() mutable {
+    if (call.stop.stop_possible()) {
+      make_cancellable(call, self->strand_);
+    }
     self->dispatch(std::move(call));
   });
 }
@@ -121,7 +197,11 @@ void Dispatcher::submit(std::vector<Command> commands, const CallOptions& option
 void Dispatcher::close() {
   asio::dispatch(strand_, [self = shared_from_this()] {
     self->closed_ = true;
+    self->closing_.request_stop();
     self->tick_timer_.cancel();
+    for (const auto& spare : std::exchange(self->spares_, {})) {
+      spare->close();
+    }
     for (const TargetPtr& target : self->targets()) {
       target->router->close();
       for (Call& call : std::exchange(target->held, {})) {

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,11 +25,18 @@ namespace starling {
 class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
  public:
   static std::shared_ptr<Dispatcher> start(const asio::any_io_executor& executor, Options options);
-  // A dispatcher with the same options and session, and with connections of its own.
+  // A dispatcher with the same options and session, and with connections of its own. It begins at
+  // the node that this one uses.
   [[nodiscard]] std::shared_ptr<Dispatcher> sibling(const asio::any_io_executor& executor) const;
 
   void submit(std::vector<Command> commands, const CallOptions& options, Engine::Handler handler);
   void close();
+  // Gets a stop request at `close`.
+  [[nodiscard]] std::stop_token closing() const { return closing_.get_token(); }
+
+  // A sibling within this strand, for a call that occupies its connection. Only on the strand.
+  [[nodiscard]] std::shared_ptr<Dispatcher> take_spare();
+  void keep_spare(std::shared_ptr<Dispatcher> spare);
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view bytes);
@@ -101,6 +109,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   std::size_t refreshes_ = 0;
   bool is_ticking_ = false;
   bool closed_ = false;
+  std::stop_source closing_;
+  std::vector<std::shared_ptr<Dispatcher>> spares_;  // idle ones
 };
 
 }  // namespace starling

@@ -76,7 +76,7 @@ Engine::Engine(const Strand& strand, Options options, std::shared_ptr<EngineSess
 void Engine::close() {
   closed_ = true;
   while (!calls_.empty()) {
-    fail(calls_.begin(), {ErrorCode::closed, "the client was closed"});
+    fail(calls_.begin(), closed_error());
   }
   asio::error_code ignored;
   socket_.close(ignored);
@@ -90,7 +90,7 @@ void Engine::close() {
 
 void Engine::accept(Call call) {
   if (closed_) {
-    call.handler(std::unexpected(Error{ErrorCode::closed, "the client was closed"}));
+    call.handler(std::unexpected(closed_error()));
     return;
   }
   if (call.request.commands.empty()) {
@@ -137,6 +137,10 @@ void Engine::pump() {
     const auto call = calls_.find(to_send_.front());
     to_send_.pop_front();
     if (call == calls_.end() || call->second.sent) {
+      continue;
+    }
+    if (call->second.stop.stop_requested()) {
+      fail(call, cancelled_error());
       continue;
     }
     if (call->second.home && *call->second.home != node_ && !call->second.retry_elsewhere) {

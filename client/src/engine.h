@@ -11,6 +11,7 @@
 #include <optional>
 #include <random>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -39,6 +40,11 @@ inline constexpr std::chrono::seconds longest_round_pause{2};
 
 // False for an address that a node can listen on but no client can connect to, such as 0.0.0.0.
 [[nodiscard]] bool is_callable(const std::string& address);
+
+[[nodiscard]] inline Error closed_error() { return {ErrorCode::closed, "the client was closed"}; }
+[[nodiscard]] inline Error cancelled_error() {
+  return {ErrorCode::closed, "the call was cancelled", false, ErrorReason::cancelled};
+}
 
 // All engines of a client have this in common. Any thread may use it.
 struct ClientState {
@@ -87,6 +93,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::optional<shard::Slot> slot;    // of its keys, if a node has named it
     unsigned redirections = 0;
     bool is_internal = false;  // the library asks this very shard
+    std::stop_token stop;      // after a stop request the call is not sent any more
 
     // Its commands may wait at the node, and no op id keeps them from running twice.
     [[nodiscard]] bool is_pipeline() const {

@@ -183,7 +183,7 @@ asio::awaitable<std::optional<Error>> Engine::dial(std::string address) {
     }
   }
   if (closed_) {
-    co_return Error{ErrorCode::closed, "the client was closed"};
+    co_return closed_error();
   }
   if (drop_reason_) {
     co_return *drop_reason_;
@@ -330,7 +330,7 @@ asio::awaitable<Error> Engine::receive() {
       answered(std::get<wire::Response>(std::move(*message)));
     }
     if (closed_) {
-      co_return Error{ErrorCode::closed, "the client was closed"};
+      co_return closed_error();
     }
     pump();
     if (draining_ && in_flight_ == 0) {

@@ -214,13 +214,15 @@ Result<std::vector<KeyChange>> FeedReader::take_answers() {
   return changes;
 }
 
-asio::awaitable<Result<std::vector<KeyChange>>> FeedReader::next(
-    std::chrono::milliseconds timeout) {
+asio::awaitable<Result<std::vector<KeyChange>>> FeedReader::next(std::chrono::milliseconds timeout,
+                                                                 std::stop_token stop) {
   if (bad_cursor_) {
     co_return std::unexpected(*bad_cursor_);
   }
   const auto until = Pipelines::after(timeout);
-  for (bool is_first = true;; is_first = false) {
+  const auto latest = until + dispatcher().options().reply_margin;
+  const auto on_stop = pipelines_.wakeup().notify_on(stop);
+  for (bool is_first = true; !stop.stop_requested(); is_first = false) {
     auto changes = take_answers();
     if (!changes || !changes->empty()) {
       co_return changes;
@@ -237,8 +239,25 @@ asio::awaitable<Result<std::vector<KeyChange>>> FeedReader::next(
     if (!is_answer_due && Clock::now() >= until) {
       co_return changes;
     }
-    co_await pipelines_.wait(is_answer_due ? Clock::time_point::max() : until);
+    if (Clock::now() >= latest) {
+      co_return leave_late_answers();
+    }
+    co_await pipelines_.wait(is_answer_due ? latest : until);
   }
+  co_return std::unexpected(cancelled_error());
+}
+
+// A later `next` takes them. The caller must learn that a watch `from_now` has not begun.
+Result<std::vector<KeyChange>> FeedReader::leave_late_answers() {
+  for (Part& part : parts_) {
+    if (part.cursor == "NOW") {
+      return std::unexpected(Error{ErrorCode::timeout, "no node has begun the watch in time"});
+    }
+    if (part.poll && part.progress == Progress::end) {
+      part.progress = Progress::more;
+    }
+  }
+  return {};
 }
 
 // The first request of a pipeline waits until the node has all that the reader has seen. The last

@@ -22,7 +22,8 @@ class FeedReader {
   FeedReader(std::shared_ptr<Dispatcher> dispatcher, WatchOptions options);
 
   [[nodiscard]] Dispatcher& dispatcher() const { return pipelines_.dispatcher(); }
-  asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout);
+  asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout,
+                                                       std::stop_token stop);
   asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands);
   // For example "following;5f1d…;0-8191=4a07…;8192-16383=ALL". The hash is that of the scope.
   [[nodiscard]] std::string cursor() const;
@@ -54,6 +55,7 @@ class FeedReader {
   // Returns the replies without that of SELECT, if the first and last one are pages.
   [[nodiscard]] Result<RedisReplies> checked(Result<RedisReplies> replies) const;
   [[nodiscard]] Result<std::vector<KeyChange>> take_answers();
+  [[nodiscard]] Result<std::vector<KeyChange>> leave_late_answers();
   [[nodiscard]] Result<void> take_page(std::size_t part, RedisReply page,
                                        std::vector<KeyChange>& changes);
 

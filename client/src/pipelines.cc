@@ -3,9 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include <asio/redirect_error.hpp>
-#include <asio/use_awaitable.hpp>
-
 namespace starling {
 namespace {
 
@@ -28,12 +25,16 @@ Command pipeline_of(const std::vector<RedisCommand>& commands, std::string key) 
   return {CommandCode::pipeline, 0, std::move(key), {std::move(bytes)}, std::ssize(commands)};
 }
 
-std::string key_in_slot(shard::Slot slot) {
+std::string key_in_slot(shard::Slot slot, const std::string& prefix) {
   for (unsigned number = 0;; ++number) {
-    if (std::string key = std::to_string(number); resp::key_slot(key) == slot) {
+    if (std::string key = prefix + std::to_string(number); resp::key_slot(key) == slot) {
       return key;
     }
   }
+}
+
+std::chrono::milliseconds reply_margin(const Dispatcher& dispatcher) {
+  return std::min(dispatcher.options().reply_margin, dispatcher.options().deadline);
 }
 
 std::vector<Command> replica_waits(const Dispatcher& dispatcher, std::size_t replicas,
@@ -53,9 +54,9 @@ CallOptions waiting_call(const Dispatcher& dispatcher, std::chrono::milliseconds
 }
 
 CallOptions replica_wait_call(const Dispatcher& dispatcher, std::chrono::milliseconds timeout) {
-  CallOptions options = waiting_call(dispatcher, timeout);
-  options.session = true;  // the token names the writes
-  return options;
+  return {.deadline = bounded_wait(timeout) + reply_margin(dispatcher),
+          .retry_elsewhere = true,
+          .session = true};  // the token names the writes
 }
 
 Pipelines::Clock::time_point Pipelines::after(std::chrono::milliseconds timeout) {
@@ -67,18 +68,12 @@ Pipelines::Answer Pipelines::send(Command pipeline, const CallOptions& options) 
   std::vector<Command> commands;
   commands.push_back(std::move(pipeline));
   dispatcher_->submit(std::move(commands), options,
-                      [answer, signal = signal_](Result<Reply> reply) {
+                      [answer, wakeup = wakeup_](Result<Reply> reply) {
                         *answer = reply ? parse_redis_replies(reply->values.front())
                                         : std::unexpected(std::move(reply.error()));
-                        signal->cancel();
+                        wakeup.notify();
                       });
   return answer;
-}
-
-asio::awaitable<void> Pipelines::wait(Clock::time_point until) {
-  signal_->expires_at(until);
-  asio::error_code signalled;
-  co_await signal_->async_wait(asio::redirect_error(asio::use_awaitable, signalled));
 }
 
 asio::awaitable<Result<RedisReplies>> Pipelines::take(Answer answer) {

@@ -28,6 +28,7 @@ bool take_reply(std::string_view& input, RedisReply& out, int depth = 0) {
   }
   switch (token->type) {
     case Type::status:
+    case Type::error:  // within the reply of a script
     case Type::bulk:
       out.value = std::string(token->text);
       return true;

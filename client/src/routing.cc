@@ -15,11 +15,6 @@ namespace {
 
 constexpr std::string_view sharded_cursor_mark = "\xff\xffshards";  // no row key begins so
 
-bool equals_upper_case(std::string_view word, std::string_view upper) {
-  return std::ranges::equal(word, upper,
-                            [](char a, char b) { return a == b || a == b + 'a' - 'A'; });
-}
-
 // A wrong guess costs a redirection.
 const std::string* first_redis_key(const std::vector<std::string>& words) {
   constexpr auto with_key_in_third_word = std::to_array<std::string_view>(
@@ -56,6 +51,11 @@ const std::string* routing_key(const wire::Command& command) {
 }
 
 }  // namespace
+
+bool equals_upper_case(std::string_view word, std::string_view upper) {
+  return std::ranges::equal(word, upper,
+                            [](char a, char b) { return a == b || a == b + 'a' - 'A'; });
+}
 
 Result<std::optional<shard::Slot>> slot_of(std::span<const wire::Command> commands) {
   std::optional<shard::Slot> found;

@@ -16,6 +16,8 @@
 
 namespace starling {
 
+[[nodiscard]] bool equals_upper_case(std::string_view word, std::string_view upper);
+
 // The slot of the first key of each command; nullopt if none has a key. Fails if they differ.
 [[nodiscard]] Result<std::optional<shard::Slot>> slot_of(std::span<const wire::Command> commands);
 // The slot that the message of a `moved` error names.

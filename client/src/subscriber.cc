@@ -2,7 +2,13 @@
 
 namespace starling {
 
-asio::awaitable<Result<void>> Subscriber::subscribe() {
+Pipelines::Answer Subscriber::send_request() {
+  if (is_subscribed_) {
+    constexpr std::chrono::seconds longest_poll{2};  // the node ends it
+    CallOptions options = waiting_call(dispatcher(), longest_poll);
+    options.retry_elsewhere = false;
+    return pipelines_.send(pipeline_of({}), options);
+  }
   std::vector<RedisCommand> commands;
   for (const std::string& name : channels_.names) {
     commands.push_back({"SUBSCRIBE", name});
@@ -10,34 +16,39 @@ asio::awaitable<Result<void>> Subscriber::subscribe() {
   for (const std::string& pattern : channels_.patterns) {
     commands.push_back({"PSUBSCRIBE", pattern});
   }
-  if (commands.empty()) {
+  return pipelines_.send(pipeline_of(commands), waiting_call(dispatcher(), {}));
+}
+
+asio::awaitable<Result<void>> Subscriber::subscribe() {
+  if (channels_.names.empty() && channels_.patterns.empty()) {
     co_return std::unexpected(Error{ErrorCode::bad_request, "name a channel or a pattern"});
   }
-  const auto answer = pipelines_.send(pipeline_of(commands), waiting_call(dispatcher(), {}));
+  const auto answer = send_request();
   auto replies = co_await pipelines_.take(answer);
   co_return keep_messages(std::move(replies));
 }
 
 asio::awaitable<Result<std::vector<ChannelMessage>>> Subscriber::next(
-    std::chrono::milliseconds timeout) {
-  constexpr std::chrono::seconds longest_poll{2};  // the node ends it
+    std::chrono::milliseconds timeout, std::stop_token stop) {
   const auto until = Pipelines::after(timeout);
+  const auto on_stop = pipelines_.wakeup().notify_on(stop);
   Result<void> state;
-  if (!is_subscribed_) {
-    state = co_await subscribe();
-  }
   while (state && messages_.empty()) {
     if (!poll_) {
-      CallOptions options = waiting_call(dispatcher(), longest_poll);
-      options.retry_elsewhere = false;
-      poll_ = pipelines_.send(pipeline_of({}), options);
+      poll_ = send_request();
     }
-    if (poll_->has_value()) {
+    const auto latest = is_subscribed_ ? until : until + dispatcher().options().reply_margin;
+    if (stop.stop_requested()) {
+      state = std::unexpected(cancelled_error());
+    } else if (poll_->has_value()) {
       state = keep_messages(std::move(**std::exchange(poll_, nullptr)));
-    } else if (Pipelines::Clock::now() < until) {
-      co_await pipelines_.wait(until);
-    } else {
+    } else if (Pipelines::Clock::now() < latest) {
+      co_await pipelines_.wait(latest);
+    } else if (is_subscribed_) {
       break;
+    } else {
+      state = std::unexpected(
+          Error{ErrorCode::timeout, "no node has confirmed the subscriptions in time"});
     }
   }
   if (!state) {

@@ -19,9 +19,12 @@ class Subscriber {
 
   [[nodiscard]] Dispatcher& dispatcher() const { return pipelines_.dispatcher(); }
   asio::awaitable<Result<void>> subscribe();
-  asio::awaitable<Result<std::vector<ChannelMessage>>> next(std::chrono::milliseconds timeout);
+  asio::awaitable<Result<std::vector<ChannelMessage>>> next(std::chrono::milliseconds timeout,
+                                                            std::stop_token stop);
 
  private:
+  // Fetches messages, or subscribes if the connection has no subscriptions.
+  [[nodiscard]] Pipelines::Answer send_request();
   [[nodiscard]] Result<void> keep_messages(Result<RedisReplies> replies);
 
   Pipelines pipelines_;

@@ -1,8 +1,6 @@
 // The blocking forms of a watch and a subscription.
 #include <utility>
 
-#include <asio/co_spawn.hpp>
-#include <asio/use_future.hpp>
 #include <starling/client.h>
 
 #include "client/src/client_thread.h"
@@ -11,14 +9,6 @@
 
 namespace starling {
 namespace {
-
-template <typename T>
-Result<T> run_and_wait(const ClientThread& thread, asio::awaitable<Result<T>> work) {
-  if (thread.is_inherited()) {
-    return std::unexpected(ClientThread::inherited_error());
-  }
-  return asio::co_spawn(thread.dispatcher()->strand(), std::move(work), asio::use_future).get();
-}
 
 std::unique_ptr<ClientThread> thread_beside(const ClientThread& client) {
   return std::make_unique<ClientThread>(
@@ -45,11 +35,16 @@ Watch& Watch::operator=(Watch&& other) noexcept {
 Watch::~Watch() { ClientThread::abandon_if_inherited(thread_); }
 
 Result<std::vector<KeyChange>> Watch::next(std::chrono::milliseconds timeout) {
-  return run_and_wait(*thread_, reader_->next(timeout));
+  return next(timeout, {});
+}
+
+Result<std::vector<KeyChange>> Watch::next(std::chrono::milliseconds timeout,
+                                           std::stop_token stop) {
+  return thread_->run_and_wait(reader_->next(timeout, std::move(stop)));
 }
 
 Result<RedisReplies> Watch::run(std::vector<RedisCommand> commands) {
-  return run_and_wait(*thread_, reader_->run(std::move(commands)));
+  return thread_->run_and_wait(reader_->run(std::move(commands)));
 }
 
 std::string Watch::cursor() const { return reader_->cursor(); }
@@ -58,7 +53,7 @@ bool Watch::is_caught_up() const { return reader_->is_caught_up(); }
 
 Result<Subscription> Client::subscribe(ChannelSet channels) {
   Subscription subscription(thread_beside(*thread_), std::move(channels));
-  const auto done = run_and_wait(*subscription.thread_, subscription.subscriber_->subscribe());
+  const auto done = subscription.thread_->run_and_wait(subscription.subscriber_->subscribe());
   if (!done) {
     return std::unexpected(done.error());
   }
@@ -80,7 +75,12 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 Subscription::~Subscription() { ClientThread::abandon_if_inherited(thread_); }
 
 Result<std::vector<ChannelMessage>> Subscription::next(std::chrono::milliseconds timeout) {
-  return run_and_wait(*thread_, subscriber_->next(timeout));
+  return next(timeout, {});
+}
+
+Result<std::vector<ChannelMessage>> Subscription::next(std::chrono::milliseconds timeout,
+                                                       std::stop_token stop) {
+  return thread_->run_and_wait(subscriber_->next(timeout, std::move(stop)));
 }
 
 }  // namespace starling

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes one C++ file with every example in docs/guide/cpp-client.md and in the comments of the public headers.
+"""Writes one C++ file with every example in docs/guide/cpp-*.md and in the comments of the public headers.
 
 usage: snippets.py ROOT FILE
 """
@@ -30,9 +30,9 @@ def function(number, lines):
 def main():
     root, out = pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2])
     sources = {path: of_header(path.read_text()) for path in sorted((root / "client/include/starling").glob("*.h"))}
-    sources[root / "docs/guide/cpp-client.md"] = of_document((root / "docs/guide/cpp-client.md").read_text())
+    sources |= {path: of_document(path.read_text()) for path in sorted((root / "docs/guide").glob("cpp-*.md"))}
     text = (
-        "#include <chrono>\n#include <iostream>\n#include <asio/this_coro.hpp>\n#include <starling/async_client.h>\n"
+        "#include <chrono>\n#include <iostream>\n#include <thread>\n#include <asio/this_coro.hpp>\n#include <starling/async_client.h>\n"
         "#include <starling/client.h>\nusing namespace std::chrono_literals;\ntemplate <typename T>\nvoid use(T&&) {}\n"
     )
     number = 0

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -11,6 +12,7 @@
 #include <asio/awaitable.hpp>
 #include <starling/batch.h>
 #include <starling/handles.h>
+#include <starling/lock.h>
 #include <starling/options.h>
 #include <starling/status.h>
 #include <starling/watch.h>
@@ -31,6 +33,8 @@ class AsyncWatch {
   ~AsyncWatch();
 
   asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout);
+  asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout,
+                                                       std::stop_token stop);
   [[nodiscard]] std::string cursor() const;
   [[nodiscard]] bool is_caught_up() const;
   asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands);
@@ -52,6 +56,8 @@ class AsyncSubscription {
   ~AsyncSubscription();
 
   asio::awaitable<Result<std::vector<ChannelMessage>>> next(std::chrono::milliseconds timeout);
+  asio::awaitable<Result<std::vector<ChannelMessage>>> next(std::chrono::milliseconds timeout,
+                                                            std::stop_token stop);
 
  private:
   friend class AsyncClient;
@@ -62,9 +68,28 @@ class AsyncSubscription {
   std::shared_ptr<Subscriber> subscriber_;
 };
 
+// As Lock in lock.h. The destructor begins to release the lock, and does not wait for that.
+class AsyncLock : public BasicLock {
+ public:
+  AsyncLock(AsyncLock&&) noexcept = default;
+  AsyncLock& operator=(AsyncLock&& other) noexcept {
+    lease_.swap(other.lease_);
+    return *this;
+  }
+  ~AsyncLock();
+
+  asio::awaitable<Result<bool>> release();
+
+ private:
+  friend class AsyncClient;
+  explicit AsyncLock(std::shared_ptr<Lease> lease) : BasicLock(std::move(lease)) {}
+  static asio::awaitable<Result<AsyncLock>> acquire(std::weak_ptr<Dispatcher> dispatcher,
+                                                    std::string key, LockOptions options);
+};
+
 // The client runs on the given executor, on a strand of its own. An awaited call resumes on the
-// executor of the awaiting coroutine. A call ends at its deadline at the latest; Asio's
-// cancellation does not end it earlier.
+// executor of the awaiting coroutine. A call ends at its deadline at the latest; CallOptions::stop
+// ends it earlier, but Asio's cancellation does not.
 //
 //   starling::AsyncClient client(co_await asio::this_coro::executor, {});
 //   const auto hits = co_await client.counter("hits").add(1);   // Result<std::int64_t>
@@ -88,6 +113,8 @@ class AsyncClient : public Verbs<AsyncClient> {
 
   asio::awaitable<Result<BatchReply>> run(const Batch& batch, CallOptions options = {});
   asio::awaitable<Result<Reply>> execute(std::vector<Command> commands, CallOptions options = {});
+
+  asio::awaitable<Result<AsyncLock>> lock(std::string key, LockOptions options);
 
   [[nodiscard]] AsyncWatch watch(WatchOptions options);
   asio::awaitable<Result<std::int64_t>> publish(std::string channel, std::string text);

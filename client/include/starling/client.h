@@ -13,6 +13,7 @@
 
 #include <starling/batch.h>
 #include <starling/handles.h>
+#include <starling/lock.h>
 #include <starling/options.h>
 #include <starling/status.h>
 #include <starling/watch.h>
@@ -49,6 +50,9 @@ class Client : public Verbs<Client> {
   // Sends the commands and returns at once. The future gets the reply.
   std::future<Result<Reply>> start(std::vector<Command> commands, const CallOptions& options = {});
   Result<Reply> execute(std::vector<Command> commands, const CallOptions& options = {});
+
+  // Takes the lock with this strong key; see lock.h.
+  Result<Lock> lock(std::string key, LockOptions options);
 
   // Follows the keys of a prefix; see watch.h.
   [[nodiscard]] Watch watch(WatchOptions options);

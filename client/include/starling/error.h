@@ -26,7 +26,7 @@ enum class ErrorCode : std::uint16_t {
   // Errors that this library finds.
   unreachable = 100,  // no endpoint could be reached
   protocol = 101,     // the server speaks another protocol, or another version of this one
-  closed = 102,       // the client is being destroyed
+  closed = 102,       // the client is being destroyed, or the call was cancelled
 };
 [[nodiscard]] std::string_view name(ErrorCode code);
 
@@ -59,6 +59,10 @@ enum class ErrorReason : std::uint16_t {
   shard_unreachable = 102,  // no member of the shard that owns the key could be reached
   foreign_cursor = 103,     // the cursor of a watch is of another cluster
   cursor_expired = 104,     // Watch::run has failed, and Watch::next is going to reset
+  cancelled = 105,          // a stop was requested at the std::stop_token of the call
+  not_strong = 106,         // a lock needs a strong key; the message names the rule to add
+  lock_held = 107,          // another owner has the lock
+  group_exists = 108,       // the stream already has a consumer group of this name
 };
 
 struct Error {

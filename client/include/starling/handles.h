@@ -22,6 +22,7 @@
 #include <starling/command.h>
 #include <starling/options.h>
 #include <starling/redis_reply.h>
+#include <starling/stream.h>
 
 namespace starling {
 
@@ -34,6 +35,12 @@ template <Text... Texts>
   all.reserve(sizeof...(parts));
   (all.emplace_back(std::string_view(parts)), ...);
   return all;
+}
+
+// The argument of PX. More than a thousand years count as a thousand.
+[[nodiscard]] inline std::string ttl_text(std::chrono::milliseconds ttl) {
+  return std::to_string(
+      std::min<std::chrono::milliseconds>(ttl, std::chrono::years(1'000)).count());
 }
 
 // The common part of all handles. The `Face` object must outlive the handle.
@@ -90,6 +97,12 @@ class BasicHandle {
     rest.insert(rest.begin(), {std::string(name), key_});
     return redis<T>(std::move(rest));
   }
+  // Waits up to `timeout` for a reply other than nil. In a batch it does not wait.
+  template <typename T>
+  auto redis_wait(CommandCode code, std::chrono::milliseconds timeout,
+                  std::vector<std::string> words) const {
+    return call<T>(code, std::move(words), std::max<std::int64_t>(timeout.count(), 0));
+  }
   template <typename T>
   auto call(CommandCode code, std::vector<std::string> args = {}, std::int64_t number = 0) const {
     return face_->template call<T>(Command{code, db_, key_, std::move(args), number}, options_);
@@ -111,6 +124,32 @@ class StringHandle : public BasicHandle<Face, StringHandle> {
   auto get() const { return this->template call<std::optional<std::string>>(CommandCode::get); }
   auto set(std::string value) const {
     return this->template call<void>(CommandCode::set, {std::move(value)});
+  }
+  // Sets the value and its TTL at once.
+  auto set(std::string_view value, std::chrono::milliseconds ttl) const {
+    return this->template redis<void>("SET", this->key(), value, "PX", ttl_text(ttl));
+  }
+
+  // These return true if the condition held. It is tested at one node, so only a strong key gives
+  // a compare-and-set for the whole cluster. Without `ttl` the key has no TTL afterwards.
+  auto set_if_absent(std::string_view value,
+                     std::optional<std::chrono::milliseconds> ttl = {}) const {
+    return set_if(texts("SET", this->key(), value, "NX"), ttl);
+  }
+  auto set_if_equal(std::string_view expected, std::string_view value,
+                    std::optional<std::chrono::milliseconds> ttl = {}) const {
+    return set_if(texts("SET", this->key(), value, "IFEQ", expected), ttl);
+  }
+  auto del_if_equal(std::string_view expected) const {
+    return this->template redis<bool>("DELIFEQ", this->key(), expected);
+  }
+
+ private:
+  auto set_if(std::vector<std::string> words, std::optional<std::chrono::milliseconds> ttl) const {
+    if (ttl) {
+      words.insert(words.end(), {"PX", ttl_text(*ttl)});
+    }
+    return this->template redis<bool>(std::move(words));
   }
 };
 
@@ -279,6 +318,8 @@ class SortedSetHandle : public BasicHandle<Face, SortedSetHandle> {
   auto size() const { return this->template redis_read<std::int64_t>("ZCARD", this->key()); }
 };
 
+enum class ListSide : std::uint8_t { left, right };
+
 // A list. Concurrent pushes all stay. Nodes that cannot reach each other may pop the same element.
 template <typename Face>
 class ListHandle : public BasicHandle<Face, ListHandle> {
@@ -300,12 +341,22 @@ class ListHandle : public BasicHandle<Face, ListHandle> {
   auto push_left(const Elements&... elements) const {
     return push_left(texts(elements...));
   }
-  // Removes and returns an element; nullopt if the list is empty.
-  auto pop_left() const {
-    return this->template redis<std::optional<std::string>>("LPOP", this->key());
+  // Removes and returns an element; nullopt if the list stays empty for `timeout`.
+  auto pop_left(std::chrono::milliseconds timeout = {}) const {
+    return take(timeout, texts("LPOP", this->key()));
   }
-  auto pop_right() const {
-    return this->template redis<std::optional<std::string>>("RPOP", this->key());
+  auto pop_right(std::chrono::milliseconds timeout = {}) const {
+    return take(timeout, texts("RPOP", this->key()));
+  }
+  // Pops an element and pushes it onto another list at once, so a lost reply loses no element.
+  auto move_to(std::string_view destination, ListSide from, ListSide to,
+               std::chrono::milliseconds timeout = {}) const {
+    const auto word = [](ListSide end) { return end == ListSide::left ? "LEFT" : "RIGHT"; };
+    return take(timeout, texts("LMOVE", this->key(), destination, word(from), word(to)));
+  }
+  // Removes the first `count` elements with this value, or all with 0. Returns their number.
+  auto remove(std::string_view element, std::int64_t count = 0) const {
+    return this->template redis<std::int64_t>("LREM", this->key(), std::to_string(count), element);
   }
   // The elements from one place to another, both included. -1 is the last place.
   auto range(std::int64_t first = 0, std::int64_t last = -1) const {
@@ -313,6 +364,128 @@ class ListHandle : public BasicHandle<Face, ListHandle> {
         "LRANGE", this->key(), std::to_string(first), std::to_string(last));
   }
   auto size() const { return this->template redis_read<std::int64_t>("LLEN", this->key()); }
+
+ private:
+  auto take(std::chrono::milliseconds timeout, std::vector<std::string> words) const {
+    return this->template redis_wait<FromRedis<std::optional<std::string>>>(
+        CommandCode::redis, timeout, std::move(words));
+  }
+};
+
+// A stream, and its consumer groups. Only on a strong key does a group give each entry to one
+// consumer in the whole cluster.
+template <typename Face>
+class StreamHandle : public BasicHandle<Face, StreamHandle> {
+ public:
+  using BasicHandle<Face, StreamHandle>::BasicHandle;
+  // Returns the ID of the new entry.
+  auto add(const Fields& fields) const {
+    std::vector<std::string> words = texts("XADD", this->key(), "*");
+    for (const auto& [field, value] : fields) {
+      words.insert(words.end(), {field, value});
+    }
+    return this->template redis<StreamEntryId>(std::move(words));
+  }
+  auto add(std::string_view field, std::string_view value) const {
+    return this->template redis<StreamEntryId>("XADD", this->key(), "*", field, value);
+  }
+  // Up to `count` entries after an ID. Waits up to `timeout` for the first one.
+  auto read(StreamEntryId after, std::int64_t count, std::chrono::milliseconds timeout = {}) const {
+    return this->template redis_wait<FromStreamRead>(
+        CommandCode::redis_read, timeout,
+        texts("XREAD", "COUNT", std::to_string(count), "STREAMS", this->key(), after.text()));
+  }
+  // The last `count` entries, from the newest down.
+  auto latest(std::int64_t count) const {
+    return this->template redis_read<std::vector<StreamRecord>>("XREVRANGE", this->key(), "+", "-",
+                                                                "COUNT", std::to_string(count));
+  }
+  // True if the entry existed.
+  auto remove(StreamEntryId id) const {
+    return this->template redis<bool>("XDEL", this->key(), id.text());
+  }
+  // Keeps the newest entries. Returns the number of removed ones.
+  auto trim(std::int64_t max_size) const {
+    return this->template redis<std::int64_t>("XTRIM", this->key(), "MAXLEN",
+                                              std::to_string(max_size));
+  }
+  auto size() const { return this->template redis_read<std::int64_t>("XLEN", this->key()); }
+
+  // The group gets the entries after an ID, by default all. Creates a missing stream. Fails with
+  // ErrorReason::group_exists if the stream has this group.
+  auto create_group(std::string_view group, StreamEntryId after = {}) const {
+    return this->template redis<void>("XGROUP", "CREATE", this->key(), group, after.text(),
+                                      "MKSTREAM");
+  }
+  // True if the group existed.
+  auto remove_group(std::string_view group) const {
+    return this->template redis<bool>("XGROUP", "DESTROY", this->key(), group);
+  }
+  // Up to `count` entries that no consumer of the group has got. They are pending until `ack`.
+  auto read_group(std::string_view group, std::string_view consumer, std::int64_t count,
+                  std::chrono::milliseconds timeout = {}) const {
+    return this->template redis_wait<FromStreamRead>(
+        CommandCode::redis, timeout,
+        texts("XREADGROUP", "GROUP", group, consumer, "COUNT", std::to_string(count), "STREAMS",
+              this->key(), ">"));
+  }
+  // True if the entry was pending.
+  auto ack(std::string_view group, StreamEntryId id) const {
+    return this->template redis<bool>("XACK", this->key(), group, id.text());
+  }
+  // Up to `count` pending entries, from an ID on.
+  auto pending(std::string_view group, std::int64_t count, StreamEntryId first = {}) const {
+    return this->template redis_read<std::vector<PendingRecord>>(
+        "XPENDING", this->key(), group, first.text(), "+", std::to_string(count));
+  }
+  // Gives the consumer up to `count` entries that have been pending for at least `min_idle`.
+  auto claim(std::string_view group, std::string_view consumer, std::chrono::milliseconds min_idle,
+             std::int64_t count, StreamEntryId cursor = {}) const {
+    return this->template redis<ClaimedRecords>("XAUTOCLAIM", this->key(), group, consumer,
+                                                std::to_string(min_idle.count()), cursor.text(),
+                                                "COUNT", std::to_string(count));
+  }
+};
+
+// A Lua script, or a function of a loaded library. The first key chooses the shard. A call that
+// writes is sent once: see Error::maybe_applied. A batch cannot hold these calls.
+template <typename Face>
+class ScriptHandle {
+ public:
+  // `command` is EVAL or FCALL.
+  ScriptHandle(Face& face, std::string command, std::string script, std::uint8_t db)
+      : face_(&face), command_(std::move(command)), script_(std::move(script)), db_(db) {}
+
+  [[nodiscard]] ScriptHandle with(CallOptions options) const {
+    ScriptHandle handle = *this;
+    handle.options_ = std::move(options);
+    return handle;
+  }
+  // Returns a RedisReply. An error reply becomes an Error.
+  auto run(const std::vector<std::string>& keys, const std::vector<std::string>& args = {}) const {
+    return call(CommandCode::redis, command_, keys, args);
+  }
+  // The same for code that only reads. When a connection breaks, the client asks another node.
+  auto query(const std::vector<std::string>& keys,
+             const std::vector<std::string>& args = {}) const {
+    return call(CommandCode::redis_read, command_ + "_RO", keys, args);
+  }
+
+ private:
+  auto call(CommandCode code, const std::string& command, const std::vector<std::string>& keys,
+            const std::vector<std::string>& args) const {
+    std::vector<std::string> words = texts(command, script_, std::to_string(keys.size()));
+    words.insert(words.end(), keys.begin(), keys.end());
+    words.insert(words.end(), args.begin(), args.end());
+    return face_->template call<FromRedis<RedisReply>>(
+        Command{code, db_, keys.empty() ? "" : keys.front(), std::move(words), 0}, options_);
+  }
+
+  Face* face_;
+  std::string command_;
+  std::string script_;
+  std::uint8_t db_;
+  CallOptions options_;
 };
 
 // A boolean. If one node enables the flag while another one disables it, the enable wins.
@@ -427,10 +600,26 @@ class Verbs {
   auto list(std::string key, std::uint8_t db = 0) {
     return ListHandle<Face>(self(), std::move(key), db);
   }
+  auto stream(std::string key, std::uint8_t db = 0) {
+    return StreamHandle<Face>(self(), std::move(key), db);
+  }
+
+  auto script(std::string lua, std::uint8_t db = 0) {
+    return ScriptHandle<Face>(self(), "EVAL", std::move(lua), db);
+  }
+  auto function(std::string name, std::uint8_t db = 0) {
+    return ScriptHandle<Face>(self(), "FCALL", std::move(name), db);
+  }
+  // Loads or replaces a library of functions, and returns its name. With shards, only the shard
+  // that owns `key` gets it.
+  auto load_functions(std::string_view library, std::string key = {}) {
+    return self().template call<FromRedis<RedisReply>>(Command{
+        CommandCode::redis, 0, std::move(key), texts("FUNCTION", "LOAD", "REPLACE", library), 0});
+  }
 
   // A command of Redis that reads or writes named keys, for example command("GEOADD", "cities",
-  // "13.4", "52.5", "Berlin"). Scripts and commands that wait, such as BLPOP, are refused. Returns
-  // a RedisReply. An error reply becomes an Error.
+  // "13.4", "52.5", "Berlin"), or a command for scripts or functions. Commands that wait, such as
+  // BLPOP, are refused: use a handle. Returns a RedisReply. An error reply becomes an Error.
   template <Text... Words>
   auto command(const Words&... words) {
     return command(texts(words...));

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -83,6 +84,10 @@ struct Options {
   // With false, calls carry no session token. Any node serves them, also across a partition, but
   // after a failover a call may miss earlier writes and reads of this client.
   bool session = true;
+
+  // A call that waits, such as Watch::next or a pop with a timeout, returns at most this long after
+  // its timeout. The node's last reply needs that time, so keep it above a few round trips.
+  std::chrono::milliseconds reply_margin{500};
 };
 
 // Options of a single call. An empty field takes its value from Options.
@@ -92,6 +97,9 @@ struct CallOptions {
   std::optional<bool> retry_elsewhere{};
   std::optional<Trace> trace{};
   std::optional<bool> session{};
+  // A stop request ends the call with ErrorReason::cancelled; see Error::maybe_applied. A pop or a
+  // stream read with a timeout first lets the node end its wait, so no element is lost.
+  std::stop_token stop{};
 };
 
 }  // namespace starling

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,7 +70,10 @@ class Watch {
 
   // Returns no changes if there are none within `timeout`. After an error, a later call goes on at
   // the same place. ErrorReason::foreign_cursor means that the cursor is of another cluster.
+  // A reply that is due may take Options::reply_margin longer; a later one goes to the next call.
   Result<std::vector<KeyChange>> next(std::chrono::milliseconds timeout);
+  // A stop request, from any thread, ends the call with ErrorReason::cancelled.
+  Result<std::vector<KeyChange>> next(std::chrono::milliseconds timeout, std::stop_token stop);
   // Store it after the changes of `next` have been handled.
   [[nodiscard]] std::string cursor() const;
   // True if the nodes had no further changes at the last `next`.
@@ -111,6 +115,8 @@ class Subscription {
   // Returns no messages if there are none within `timeout`. An error means that messages may be
   // lost; the next call subscribes again, at any node.
   Result<std::vector<ChannelMessage>> next(std::chrono::milliseconds timeout);
+  // A stop request, from any thread, ends the call with ErrorReason::cancelled. No message is lost.
+  Result<std::vector<ChannelMessage>> next(std::chrono::milliseconds timeout, std::stop_token stop);
 
  private:
   friend class Client;

@@ -27,7 +27,8 @@ Options Session::client_options() const {
           .user = globals_.user,
           .password = globals_.password,
           .trace = globals_.trace,
-          .route_to_shards = !globals_.shard};
+          .route_to_shards = !globals_.shard,
+          .reply_margin = std::chrono::milliseconds::max()};  // `deadline` limits each request
 }
 
 Client& Session::client() {

@@ -17,6 +17,9 @@ namespace {
 
 using wire::ErrorCode;
 
+// The `number` of a read that asks whether its keys are strong (docs/internals/client-protocol.md).
+constexpr std::int64_t strong_query = -1;
+
 // These are Redis's error texts, which are a part of its protocol.
 wire::Error error_of(std::string_view reply) {
   reply.remove_prefix(1);                     // '-'
@@ -113,6 +116,9 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
   found->run(call);
   if (const auto& error = transaction.error()) {
     return replica::client_error(*error);
+  }
+  if (command.code == wire::CommandCode::redis_read && command.number == strong_query) {
+    return std::int64_t{transaction.is_batch() ? 1 : 0};
   }
   if (out.starts_with('-')) {
     return error_of(out);
