@@ -39,6 +39,13 @@ starling_test_target(e2e_client NEEDS kvd kvctl example_counter example_cart exa
 starling_executable(live_library_test SOURCES live_library_test.cc DEPS starling_client lib::doctest)
 target_compile_options(live_library_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
+starling_executable(live_service_test SOURCES live_service_test.cc DEPS starling_client lib::doctest)
+target_compile_options(live_service_test PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+add_test(NAME e2e_library COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run library_scenarios)
+set_tests_properties(e2e_library PROPERTIES LABELS e2e TIMEOUT 900
+  ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_library NEEDS kvd kvctl live_service_test example_job_service)
+
 # Another project that uses the installed library.
 add_test(NAME client_consumer
   COMMAND ${PROJECT_SOURCE_DIR}/tests/consumer/run.sh ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})
