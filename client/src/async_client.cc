@@ -23,7 +23,7 @@ asio::awaitable<Result<Reply>> execute_on(std::weak_ptr<Dispatcher> dispatcher,
   asio::use_awaitable_t<> token;
   co_return co_await asio::async_initiate<asio::use_awaitable_t<>, void(Result<Reply>)>(
       [](auto handler, const std::weak_ptr<Dispatcher>& on, std::vector<Command> todo,
-         CallOptions how) {
+         const CallOptions& how) {
         // Keep the caller's io_context running until the answer arrives.
         auto executor = asio::prefer(asio::get_associated_executor(handler),
                                      asio::execution::outstanding_work.tracked);
@@ -61,7 +61,8 @@ asio::awaitable<Result<std::int64_t>> least_count_on(std::weak_ptr<Dispatcher> d
                                                      CallOptions options) {
   std::int64_t least = std::numeric_limits<std::int64_t>::max();
   for (Command& command : commands) {
-    std::vector<Command> request(1, std::move(command));
+    std::vector<Command> request;
+    request.push_back(std::move(command));
     const auto reply = co_await execute_on(dispatcher, std::move(request), options);
     auto count = reply ? Decoder<FromRedis<std::int64_t>>::decode_value(reply->values.front())
                        : std::unexpected(reply.error());
@@ -120,11 +121,11 @@ AsyncClient::~AsyncClient() { dispatcher_->close(); }
 
 asio::awaitable<Result<Reply>> AsyncClient::execute(std::vector<Command> commands,
                                                     CallOptions options) {
-  return execute_on(dispatcher_, std::move(commands), options);
+  return execute_on(dispatcher_, std::move(commands), std::move(options));
 }
 
 asio::awaitable<Result<BatchReply>> AsyncClient::run(const Batch& batch, CallOptions options) {
-  return run_on(dispatcher_, batch.commands(), options);
+  return run_on(dispatcher_, batch.commands(), std::move(options));
 }
 
 asio::awaitable<Result<std::int64_t>> AsyncClient::publish(std::string channel, std::string text) {
