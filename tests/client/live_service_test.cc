@@ -256,6 +256,14 @@ TEST_CASE("an owner learns that its lock is lost, and leaves the key of its succ
   CHECK(lock.value().stop_token().stop_requested());
 }
 
+TEST_CASE("a lock is lost when its rule is removed") {
+  Client a(options_of("NODE_A"));
+  const auto lock = a.lock("brief:lock", {.ttl = 6s});
+  REQUIRE_MESSAGE(lock.has_value(), message_of(lock));
+  REQUIRE(a.execute({{.code = CommandCode::strong, .args = {"remove", "", "brief:"}}}).has_value());
+  CHECK(stops_in_time(lock->stop_token()));
+}
+
 TEST_CASE("a stop request ends a watch, a subscription, a pop and the wait for a lock") {
   Client a(options_of("NODE_A"));
   Watch watch = a.watch({.prefix = "stop:", .from_now = true});
@@ -268,13 +276,14 @@ TEST_CASE("a stop request ends a watch, a subscription, a pop and the wait for a
     const auto result = call(source.get_token());
     return reason_of(result) == ErrorReason::cancelled && !result.error().maybe_applied;
   };
-  CHECK(is_cancelled([&](auto stop) { return watch.next(1h, stop); }));
-  CHECK(is_cancelled([&](auto stop) { return news.value().next(1h, stop); }));
-  CHECK(
-      is_cancelled([&](auto stop) { return a.list("stop:l").with({.stop = stop}).pop_left(1h); }));
-  CHECK(
-      is_cancelled([&](auto stop) { return a.stream("st").with({.stop = stop}).read({}, 1, 1h); }));
-  CHECK(is_cancelled([&](auto stop) { return a.lock("s:stop", {.timeout = 1h, .stop = stop}); }));
+  CHECK(is_cancelled([&](const auto& stop) { return watch.next(1h, stop); }));
+  CHECK(is_cancelled([&](const auto& stop) { return news.value().next(1h, stop); }));
+  CHECK(is_cancelled(
+      [&](const auto& stop) { return a.list("stop:l").with({.stop = stop}).pop_left(1h); }));
+  CHECK(is_cancelled(
+      [&](const auto& stop) { return a.stream("st").with({.stop = stop}).read({}, 1, 1h); }));
+  CHECK(is_cancelled(
+      [&](const auto& stop) { return a.lock("s:stop", {.timeout = 1h, .stop = stop}); }));
 
   CHECK(a.list("stop:l").push_left("x") == 1);
   CHECK(a.publish("stop", "x") == 1);
@@ -317,6 +326,7 @@ asio::awaitable<void> serve(AsyncClient* client, bool* is_done) {
     CHECK(Client(options_of("NODE_B")).stream("s:async:stream").add("f", "v").has_value());
   });
   const auto records = co_await stream.read_group("g", "ada", 1, 30s);
+  added.wait();
   CHECK(records.value().at(0).fields.at("f") == "v");
 
   CallOptions while_held;
@@ -328,6 +338,7 @@ asio::awaitable<void> serve(AsyncClient* client, bool* is_done) {
                    [](const std::exception_ptr&, const Result<bool>&) {});
   });
   const auto popped = co_await list.pop_left(1h);
+  released.wait();
   CHECK(reason_of(popped) == ErrorReason::cancelled);
   const WatchOptions everything;
   AsyncWatch watch = client->watch(everything);
@@ -376,6 +387,7 @@ void check_timeouts(Client& client) {
       std::async(std::launch::async, [&] { return client.list("l").with(options).pop_left(1h); });
   CHECK(reason_of(client.string("k").with(options).get()) == ErrorReason::cancelled);
   CHECK(reason_of(pop.get()) == ErrorReason::cancelled);
+  stopped.wait();
   CHECK(Clock::now() - began < 15s);
 }
 

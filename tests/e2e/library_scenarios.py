@@ -24,6 +24,7 @@ def run_suites(suites, a, b):
 def scenario_calls(lab):
     """both clients of the library set with conditions, run scripts, wait, read streams, lock and cancel"""
     leader, follower, _ = add_rule(lab.cluster("a", "b", "c"))
+    leader.ok("strong", "add", "--prefix", "brief:", "--wait")
     follower.ok("redis", "ACL", "SETUSER", "no-select", "on", ">secret", "~*", "+@all", "-select")
     run_suites("any cluster,one shard", follower, leader)
 
