@@ -82,6 +82,22 @@ StoreResult<void> DataSurvey::measure_new_keys(EvictionPolicy policy) {
 StoreResult<std::optional<MeasuredKey>> DataSurvey::find(EvictionPolicy policy,
                                                          std::uint64_t key_hash) {
   policy_ = policy;
+  const auto is_found = [&](Reading& reading) {
+    if (reading.rest) {
+      (void)recall(reading);
+    }
+    MeasuredKey& key = reading.key;
+    return complete(key) && is_evictable(group_, policy, key.key, key.deadline);
+  };
+  std::vector<ObjectTable::Slot> in_memory;  // these need no seek on the disk
+  (void)group_.memtable().objects().list(key_hash, in_memory);
+  if (!in_memory.empty() && in_memory.front().key_hash() == key_hash) {
+    Reading reading{{in_memory.front().entry()->object(), key_hash}};
+    work_left_ = survey_step_work;
+    if (read_on(reading) && is_found(reading)) {
+      return std::move(reading.key);
+    }
+  }
   ObjectWalk walk(group_.memtable(), key_hash);
   for (; walk.valid() && walk.place() == key_hash; walk.next()) {
     Reading reading{{walk.object(), key_hash}};
@@ -91,12 +107,8 @@ StoreResult<std::optional<MeasuredKey>> DataSurvey::find(EvictionPolicy policy,
     if (!seen) {
       return std::unexpected(seen.error());
     }
-    if (reading.rest) {
-      (void)recall(reading);
-    }
-    if (MeasuredKey& key = reading.key;
-        complete(key) && is_evictable(group_, policy, key.key, key.deadline)) {
-      return std::move(key);
+    if (is_found(reading)) {
+      return std::move(reading.key);
     }
   }
   if (!walk.status()) {
