@@ -136,6 +136,7 @@ starling_library(starling_cli
     feed/mqtt_command.cc
     feed/prefix_mirror.cc
     feed/service.cc
+    feed/service_report.cc
     feed/watch_command.cc
     follow/batch_sender.cc
     follow/change_applier.cc
