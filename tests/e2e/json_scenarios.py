@@ -70,7 +70,7 @@ def scenario_large_values_are_removed_in_parts(lab):
     """a delete, a replacement and a merge patch remove more values than --command-memory holds, and leave no cell"""
     a, b = lab.cluster("a", "b", flags=("--command-memory", "8M", "--max-value", "256K"))
     put(a, "small", {"n": 1})
-    for command in "JSON.DEL d $.v", "JSON.SET d $ {}", 'JSON.MERGE d $ {"v":null}':
+    for command in "JSON.DEL d $.v", "JSON.SET d $ {}", """JSON.MERGE d $ '{"v":null}'""":
         put(a, "d", {"n": 1, "v": {}})
         check_equal(ask(a, "EXPIRE d 1000"), 1, "EXPIRE")
         for part in range(8):
