@@ -16,6 +16,10 @@ FeedRefusal feed_gap() {
   return feed_expired("the log of this node lacks changes behind the cursor (--feed-retention)");
 }
 
+FeedRefusal feed_lost_writes() {
+  return feed_expired("the reader may have seen writes that the cluster has lost");
+}
+
 FeedRefusal feed_behind() {
   return {FeedRefusal::Kind::behind, "this node lacks writes that the reader has seen"};
 }
@@ -109,15 +113,38 @@ std::optional<FeedRefusal> Feed::check_shard(const FeedCursor& cursor) const {
   return FeedRefusal{FeedRefusal::Kind::foreign, "this cursor is of another cluster or shard"};
 }
 
+// No seal covers a process of this node that has left no entry, as after a power cut or with an
+// older copy of the directory. Its writes are lost once every member has reported that it lacks
+// them.
+bool Feed::has_lost_own_writes(const VersionVector& seen) const {
+  const std::uint64_t self = group_.self().node;
+  VersionVector own;
+  if (seen.sealed_epoch(self) > 0) {
+    own.seal(self, seen.sealed_epoch(self));
+  }
+  for (const auto& [origin, n] : seen.components()) {
+    if (origin.node == self) {
+      own.advance({origin, n});
+    }
+  }
+  const Members& members = replicator_.members();
+  const auto peers = std::ranges::count_if(members.all(), [&](const wire::Member& member) {
+    return member.node != self && !members.has_left(member.node);
+  });
+  return !own.leq(group_.applied()) && replicator_.members_with(own) == 0 &&
+         std::cmp_equal(replicator_.members_with({}), peers) &&
+         !mutant("feed_waits_for_lost_process");
+}
+
 // A seal covers all ops of an origin, even those that a power cut has destroyed.
 std::optional<FeedRefusal> Feed::check_seen(const VersionVector& seen) const {
   const VersionVector& applied = group_.applied();
   if (!seen.leq(applied) || group_.has_new_ends()) {
-    return feed_behind();
+    return has_lost_own_writes(seen) ? feed_lost_writes() : feed_behind();
   }
   for (const auto& [origin, n] : seen.components()) {
     if (applied.sealed(origin) && ends_.of(origin).value_or(0) < n) {
-      return feed_expired("the reader may have seen writes that the cluster has lost");
+      return feed_lost_writes();
     }
   }
   return std::nullopt;
@@ -170,7 +197,7 @@ StoreResult<std::optional<Record>> Feed::record_at(std::uint64_t position) const
 
 std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope& scope,
                                             const Visit& visit) const {
-  constexpr std::size_t most_bytes = 256u << 10;  // a few milliseconds
+  constexpr std::size_t max_bytes = 256u << 10;  // a few milliseconds
   const auto unreadable = [](const StoreError& error) {
     return std::unexpected(FeedRefusal{FeedRefusal::Kind::storage, error.message});
   };
@@ -202,7 +229,7 @@ std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope&
       }
     }
     bytes += (*record)->bytes();
-    if (bytes > most_bytes && cursor.position != before) {
+    if (bytes > max_bytes && cursor.position != before) {
       return {};
     }
   }

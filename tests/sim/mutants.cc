@@ -81,6 +81,8 @@ constexpr auto all = std::to_array<Mutant>({
            "reader_meets_state_transfer", 0},
     Mutant{"feed_one_vector", "a cursor forgets the V at which its values were read",
            "reader_saw_lost_write", 0},
+    Mutant{"feed_waits_for_lost_process", "a cursor waits for writes that no member has",
+           "reader_saw_lost_process", 0},
     Mutant{"mirror_follows_owner_only", "a mirror ignores the feed of its copy",
            "upload_arrives_late", 0},
     // sorted sets, deadlines, flushing
