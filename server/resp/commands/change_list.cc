@@ -23,18 +23,23 @@ ObjectType collection_of(const Op& op) {
   return has_elements ? type : ObjectType::none;
 }
 
+bool changes_ttl(const Op& op) {
+  return !std::holds_alternative<Kill>(op.change) && op.key.cell.kind() == CellKind::deadline;
+}
+
 bool is_text(const replica::Object& object) {
   return object.type() == ObjectType::string || object.type() == ObjectType::hyperloglog;
 }
 
 }  // namespace
 
-ChangeList::ChangeList(replica::Transaction& transaction, Protocol protocol) : tx_(transaction) {
+ChangeList::ChangeList(replica::Transaction& transaction, Protocol protocol, Contents earlier)
+    : tx_(transaction), contents_(std::move(earlier)) {
   writer_.set_protocol(protocol);
 }
 
 void ChangeList::write(ReplyWriter& reply) const {
-  reply.array(size_);
+  reply.array(contents_.size);
   reply.parts(writer_);
 }
 
@@ -43,7 +48,7 @@ void ChangeList::add(const Op& op) {
   const CellName& cell = op.key.cell;
   if (const auto* kill = std::get_if<Kill>(&op.change);
       kill != nullptr && kill->level != ScopeLevel::key) {
-    ++size_;
+    ++contents_.size;
     writer_.array(6);
     writer_.bulk("flush");
     for (int part = 1; part < 6; ++part) {
@@ -52,7 +57,7 @@ void ChangeList::add(const Op& op) {
     return;
   }
   const bool is_of_group = cell.kind() == CellKind::stream_state && !cell.subkey().empty();
-  if (whole_keys_.contains(key)) {
+  if (contents_.whole_keys.contains(key)) {
     return;
   }
   replica::Object object(tx_, key);
@@ -62,6 +67,8 @@ void ChangeList::add(const Op& op) {
     begin("set", object);
     writer_.bulk(assign->bytes);
     end(std::nullopt);
+  } else if (changes_ttl(op) && object.exists() && !is_text(object)) {
+    add_ttl(object);
   } else if (type == ObjectType::none || !object.holds_only(type)) {
     add_whole(object);  // beside another type, any op may change which one is visible (R4.5)
   } else if (cell.kind() == CellKind::header || cell.kind() == CellKind::stream_state) {
@@ -69,20 +76,34 @@ void ChangeList::add(const Op& op) {
     if (type == ObjectType::stream && !is_of_group && object.size(type) == 0) {
       add_whole(object);
     }
-  } else if (elements_.emplace(key, cell.subkey()).second) {
+  } else if (contents_.elements.emplace(key, cell.subkey()).second) {
     type == ObjectType::stream ? add_entries(object, stream_id(cell.subkey()))
                                : add_element(object, cell.subkey());
   }
 }
 
 void ChangeList::add_key(const ObjectKey& key) {
-  if (!whole_keys_.contains(key)) {
+  if (!contents_.whole_keys.contains(key)) {
     add_whole(replica::Object(tx_, key));
   }
 }
 
+void ChangeList::forget_names() {
+  contents_.whole_keys.clear();
+  contents_.ttls.clear();
+  contents_.elements.clear();
+}
+
+void ChangeList::add_ttl(const replica::Object& object) {
+  if (contents_.ttls.insert(object.key()).second) {
+    begin("read", object);
+    writer_.bulk("ttl");
+    end(object.deadline());
+  }
+}
+
 void ChangeList::add_whole(const replica::Object& object) {
-  whole_keys_.insert(object.key());
+  contents_.whole_keys.insert(object.key());
   begin(is_text(object) ? "set" : object.exists() ? "read" : "del", object);
   is_text(object) ? writer_.bulk(text_of(object)) : writer_.nil();
   end(object.deadline());
@@ -125,7 +146,7 @@ void ChangeList::add_entries(replica::Object& object, const StreamId& id) {
 
 void ChangeList::begin(std::string_view kind, const replica::Object& object,
                        std::optional<std::string_view> element) {
-  ++size_;
+  ++contents_.size;
   writer_.array(6);
   writer_.bulk(kind);
   writer_.bulk(object.key().key.view());

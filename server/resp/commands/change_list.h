@@ -19,23 +19,36 @@ namespace starling::resp {
 //   put     cart:2  hash    "tea"  "1"     1798761600000
 //   remove  cart:2  hash    "jam"  nil     nil
 //
-// docs/reference/feed.md has all kinds. A page names a key or an element once.
+// docs/reference/feed.md has all kinds. The list names a key or an element once.
 class ChangeList {
  public:
-  ChangeList(replica::Transaction& transaction, Protocol protocol);
+  struct Contents {
+    std::string bytes;
+    std::size_t size = 0;
+    std::set<ObjectKey> whole_keys;
+    std::set<ObjectKey> ttls;
+    std::set<std::pair<ObjectKey, std::string>> elements;
+  };
+
+  // `earlier`: the contents of a list that this one continues.
+  ChangeList(replica::Transaction& transaction, Protocol protocol, Contents earlier);
   ChangeList(const ChangeList&) = delete;
   ChangeList& operator=(const ChangeList&) = delete;
   ~ChangeList() = default;
 
   void add(const Op& op);
   void add_key(const ObjectKey& key);
+  // The values in the list may be outdated, so their names may come again.
+  void forget_names();
 
-  [[nodiscard]] std::size_t size() const { return size_; }
-  [[nodiscard]] std::size_t bytes() const { return bytes_.size(); }
+  [[nodiscard]] std::size_t size() const { return contents_.size; }
+  [[nodiscard]] std::size_t bytes() const { return contents_.bytes.size(); }
+  [[nodiscard]] Contents take_contents() { return std::exchange(contents_, {}); }
   void write(ReplyWriter& reply) const;
 
  private:
   void add_whole(const replica::Object& object);
+  void add_ttl(const replica::Object& object);
   void add_element(replica::Object& object, std::string_view name);
   void add_entries(replica::Object& object, const StreamId& id);
   void begin(std::string_view kind, const replica::Object& object,
@@ -43,11 +56,8 @@ class ChangeList {
   void end(std::optional<std::int64_t> deadline);
 
   replica::Transaction& tx_;
-  std::string bytes_;
-  ReplyWriter writer_{bytes_};
-  std::size_t size_ = 0;
-  std::set<ObjectKey> whole_keys_;
-  std::set<std::pair<ObjectKey, std::string>> elements_;
+  Contents contents_;
+  ReplyWriter writer_{contents_.bytes};
 };
 
 }  // namespace starling::resp

@@ -14,6 +14,14 @@
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
+
+// A page between two of its steps.
+struct UnfinishedFeedPage {
+  replica::FeedCursor cursor;
+  ChangeList::Contents changes;
+  VersionVector values_cover;
+};
+
 namespace {
 
 using replica::Feed;
@@ -27,7 +35,7 @@ struct FeedRequest {
 
 // After wrong arguments, answers the error and returns nullopt.
 std::optional<FeedRequest> parse_feed_request(const Call& call) {
-  constexpr std::int64_t most_changes = 10'000;
+  constexpr std::int64_t max_changes = 10'000;
   constexpr std::int64_t longest_block_ms = std::int64_t{1} << 40;
   FeedRequest request{.scope = {call.db}};
   for (std::size_t i = 2; i < call.size(); i += 2) {
@@ -48,7 +56,7 @@ std::optional<FeedRequest> parse_feed_request(const Call& call) {
     if (is_prefix) {
       request.scope.prefix = call[i + 1];
     } else if (is_count) {
-      request.count = static_cast<std::size_t>(std::min(*number, most_changes));
+      request.count = static_cast<std::size_t>(std::min(*number, max_changes));
     } else {
       const std::int64_t ms = *number == 0 ? longest_block_ms : std::min(*number, longest_block_ms);
       request.until_us =
@@ -90,11 +98,17 @@ std::uint32_t hash_of_permissions(const Call& call) {
   return static_cast<std::uint32_t>(hash) | 1U;
 }
 
-// Reads one page. Strong keys are read from the state of this node, as by SCAN.
+// One step of a page: a bounded part of the log and of the keys. Strong keys are read from the
+// state of this node, as by SCAN.
 class FeedPage {
  public:
-  FeedPage(Call& call, const FeedRequest& request)
-      : call_(call), request_(request), changes_(*call.tx, call.reply.protocol()) {
+  // `earlier` stays as it is, because a step runs again after a read from the disk.
+  FeedPage(Call& call, const FeedRequest& request, const UnfinishedFeedPage* earlier)
+      : call_(call),
+        request_(request),
+        changes_(*call.tx, call.reply.protocol(),
+                 earlier != nullptr ? earlier->changes : ChangeList::Contents()),
+        values_cover_(earlier != nullptr ? earlier->values_cover : VersionVector()) {
     call.tx->set_guard(nullptr);
     call.tx->note_uses_in(nullptr);
   }
@@ -103,7 +117,14 @@ class FeedPage {
     if (!has_room()) {
       return {};
     }
+    if (empty()) {
+      values_cover_ = cursor.seen;
+    }
     auto read = feed.read(cursor, request_.scope, [&](const Op& op) {
+      if (values_cover_ != cursor.seen && !cursor.position.leq(values_cover_)) {
+        changes_.forget_names();
+        values_cover_ = cursor.seen;
+      }
       const auto* const kill = std::get_if<Kill>(&op.change);
       if ((kill != nullptr && kill->level != ScopeLevel::key) || shows(op.key.object)) {
         changes_.add(op);
@@ -114,6 +135,21 @@ class FeedPage {
       scan(cursor);
     }
     return read;
+  }
+
+  // Other keys must not cost a distant reader a round trip for each step, so steps go on for a
+  // while.
+  [[nodiscard]] bool needs_step(const FeedCursor& cursor) const {
+    constexpr std::uint64_t max_page_us = 1'000'000;
+    const auto& timing = call_.session.request();
+    const std::uint64_t until_us =
+        std::min(timing.arrived_us() + max_page_us, request_.until_us.value_or(UINT64_MAX));
+    return has_room() && (cursor.scan || cursor.position != cursor.seen) &&
+           timing.now_us() < until_us;
+  }
+
+  [[nodiscard]] UnfinishedFeedPage suspend(FeedCursor cursor) {
+    return {std::move(cursor), changes_.take_contents(), std::move(values_cover_)};
   }
 
   [[nodiscard]] bool empty() const { return changes_.size() == 0; }
@@ -128,10 +164,12 @@ class FeedPage {
   }
 
  private:
-  static constexpr std::size_t most_bytes = 1u << 20;  // and one more value
+  static constexpr std::size_t max_bytes = 1u << 20;  // and one more value
+  static constexpr std::size_t keys_per_step = 1000;
 
   [[nodiscard]] bool has_room() const {
-    return changes_.size() < request_.count && changes_.bytes() < most_bytes && !call_.tx->error();
+    return changes_.size() < request_.count && changes_.bytes() < max_bytes && !call_.tx->error() &&
+           !call_.tx->must_retry();
   }
 
   [[nodiscard]] bool shows(const ObjectKey& key) const {
@@ -142,7 +180,7 @@ class FeedPage {
 
   // A page ends only between two key hashes, and has at least one key.
   void scan(FeedCursor& cursor) {
-    const replica::KeyPage page = replica::scan(*call_.tx, call_.db, *cursor.scan, request_.count);
+    const replica::KeyPage page = replica::scan(*call_.tx, call_.db, *cursor.scan, keys_per_step);
     std::optional<std::uint64_t> last;
     for (const replica::ListedKey& listed : page.keys) {
       const ObjectKey key{call_.db, listed.key};
@@ -161,6 +199,7 @@ class FeedPage {
   Call& call_;
   const FeedRequest& request_;
   ChangeList changes_;
+  VersionVector values_cover_;  // the values of the names in `changes_` include these ops
 };
 
 void follow_changes(Call& call) {
@@ -170,9 +209,10 @@ void follow_changes(Call& call) {
   }
   Feed& feed = call.server.backend().replica().feed();
   const replica::Now now = call.session.request().now();
-  const bool is_all = is_word(call[1], "ALL");
+  auto& earlier = call.session.blocked().feed_page();
+  const bool is_all = !earlier && is_word(call[1], "ALL");
   const bool is_new = is_all || is_word(call[1], "NOW");
-  auto cursor = is_new ? feed.end(now) : FeedCursor::parse(call[1]);
+  auto cursor = earlier ? earlier->cursor : is_new ? feed.end(now) : FeedCursor::parse(call[1]);
   if (!cursor) {
     call.reply.error("ERR this is no cursor of CRDT.CHANGES; NOW or ALL gives one");
     return;
@@ -189,14 +229,18 @@ void follow_changes(Call& call) {
     cursor->position = ended->quiet_until().value_or(cursor->seen);
     cursor->scan.reset();
   }
-  FeedPage page(call, *request);
+  FeedPage page(call, *request, earlier.get());
   if (outcome) {
     outcome = page.fill(feed, *cursor);
   }
   if (!outcome) {
     refuse_cursor(call, outcome.error());
-  } else if (!is_new && page.empty() && !cursor->scan && cursor->position == cursor->seen &&
-             now.monotonic_us < request->until_us.value_or(0) && !call.tx->error()) {
+  } else if (page.needs_step(*cursor)) {
+    earlier = std::make_shared<const UnfinishedFeedPage>(page.suspend(std::move(*cursor)));
+    call.session.block(BlockReason::time_slice);
+  } else if (!is_new && !is_word(call[1], "ALL") && page.empty() && !cursor->scan &&
+             cursor->position == cursor->seen && now.monotonic_us < request->until_us.value_or(0) &&
+             !call.tx->error()) {
     wait = std::make_unique<replica::FeedWaits::Wait>(feed.waits(), call.session.id(),
                                                       request->scope, *request->until_us);
     call.session.block(BlockReason::change);

@@ -14,6 +14,8 @@
 
 namespace starling::resp {
 
+struct UnfinishedFeedPage;
+
 enum class BlockReason : std::uint8_t {
   none,
   // Polled: Server::resume tries again in later ticks.
@@ -66,6 +68,7 @@ class BlockedState {
     interruption_.reset();
     awaited_version_.reset();
     feed_wait_.reset();
+    feed_page_.reset();
   }
 
   // The client's place in the queue for KeyLocks.
@@ -83,6 +86,8 @@ class BlockedState {
 
   // Null unless CRDT.CHANGES has blocked.
   [[nodiscard]] std::unique_ptr<replica::FeedWaits::Wait>& feed_wait() { return feed_wait_; }
+  // Null unless CRDT.CHANGES has yielded within a page.
+  [[nodiscard]] std::shared_ptr<const UnfinishedFeedPage>& feed_page() { return feed_page_; }
 
   // CLIENT UNBLOCK: ends a wait for replication at its next run. False for any other reason.
   bool interrupt(Waiters::End how) {
@@ -124,6 +129,7 @@ class BlockedState {
   replica::LockWait lock_wait_;
   std::optional<VersionVector> awaited_version_;
   std::unique_ptr<replica::FeedWaits::Wait> feed_wait_;
+  std::shared_ptr<const UnfinishedFeedPage> feed_page_;
 };
 
 }  // namespace starling::resp
