@@ -43,7 +43,7 @@ asio::awaitable<Result<std::vector<KeyChange>>> AsyncWatch::next(std::chrono::mi
 }
 
 asio::awaitable<Result<RedisReplies>> AsyncWatch::run(std::vector<RedisCommand> commands) {
-  return run_on_strand(reader_, reader_->run(std::move(commands)));
+  return run_on_strand(reader_, reader_->run(std::move(commands), {}));
 }
 
 std::string AsyncWatch::cursor() const { return reader_->cursor(); }

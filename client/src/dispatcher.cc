@@ -236,7 +236,8 @@ std::string Dispatcher::connected_to() const {
 
 ClientStatus Dispatcher::status() const {
   const std::lock_guard lock(state_->mutex);
-  ClientStatus status{seed_->router->status(), state_->requests, state_->retries, state_->probes};
+  ClientStatus status{seed_->router->status(), state_->requests,   state_->retries,
+                      state_->probes,          state_->bytes_sent, state_->bytes_received};
   for (const auto& [id, target] : shards_) {
     for (const EndpointStatus& endpoint : target->router->status()) {
       status.endpoints.emplace_back(endpoint).shard = target->router->session().shard_name;

@@ -207,6 +207,7 @@ void Engine::flush() {
     return;
   }
   write_under_way_ = true;
+  client_.bytes_sent += writing_.size();
   asio::async_write(
       socket_, asio::buffer(writing_),
       [self = shared_from_this()](const asio::error_code& /*error*/, std::size_t /*size*/) {
@@ -417,7 +418,9 @@ void Engine::alarm() {
       continue;
     }
     if (call->second.deadline <= now) {
-      expired(call);
+      if (!extend_deadline(call, now)) {
+        expired(call);
+      }
     } else if (call->second.delayed && !session_->retry_budget.take(now)) {
       set_alarm(now + backoff(500ms), id);
     } else if (call->second.delayed) {
@@ -436,9 +439,20 @@ void Engine::alarm() {
   }
 }
 
+bool Engine::extend_deadline(Calls::iterator call, Clock::time_point now) {
+  const auto extended = last_heard_ + options_.deadline;
+  if (!options_.deadline_limits_silence || !call->second.sent || extended <= now) {
+    return false;
+  }
+  call->second.deadline = extended;
+  alarms_.emplace(extended, call->first);
+  return true;
+}
+
 void Engine::expired(Calls::iterator call) {
   // If no bytes arrived since the request was sent, the node or the network is down, not slow.
-  const bool silent = call->second.sent && last_heard_ < call->second.sent_at;
+  const bool silent =
+      call->second.sent && (last_heard_ < call->second.sent_at || options_.deadline_limits_silence);
   fail(call, why_expired(call->second));
   // Without another endpoint a new connection gains nothing for a write that still has time.
   const auto write_waits = [&] {

@@ -51,6 +51,8 @@ struct ClientState {
   std::atomic<std::uint64_t> requests = 0;
   std::atomic<std::uint64_t> retries = 0;
   std::atomic<std::uint64_t> probes = 0;
+  std::atomic<std::uint64_t> bytes_sent = 0;
+  std::atomic<std::uint64_t> bytes_received = 0;
 
   std::mutex mutex;  // for the members below
   SessionTokens tokens;
@@ -64,7 +66,8 @@ struct EngineSession;
 //   - A read, and a write that was not sent, go to the next node.
 //   - A write that was sent goes back to the node that may have applied it (its home node), with
 //     the same op id; see Options::home_patience.
-// Invariant: every submitted call is answered exactly once, at its deadline at the latest.
+// Invariant: every submitted call is answered exactly once, at its deadline at the latest
+// (see Options::deadline_limits_silence).
 // Bounds: up to Options::window requests in flight and Options::queue_bytes in the queue. Further
 // calls fail with `busy`. Strand: that of its router, for all functions.
 class Engine : public std::enable_shared_from_this<Engine> {
@@ -166,6 +169,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   [[nodiscard]] Call take(Calls::iterator call);
   void set_alarm(Clock::time_point when, Id id);
   void alarm();
+  [[nodiscard]] bool extend_deadline(Calls::iterator call, Clock::time_point now);
   void expired(Calls::iterator call);
   [[nodiscard]] Error why_expired(const Call& call) const;
   [[nodiscard]] bool has_calls_bound_home() const;

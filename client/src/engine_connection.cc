@@ -296,6 +296,7 @@ asio::awaitable<std::optional<Error>> Engine::read_some() {
                     "the connection to " + address() + " broke: " + error.message()};
   }
   last_heard_ = Clock::now();
+  client_.bytes_received += size;
   const std::string_view bytes(input_.data(), size);
   if (!channel_) {
     reader_.feed(bytes);

@@ -23,6 +23,11 @@ std::vector<RedisReply> take_list(RedisReply& reply) {
   return list != nullptr ? std::move(*list) : std::vector<RedisReply>();
 }
 
+const std::string& key_of_command(const RedisCommand& words) {
+  const bool has_subcommand = words[0] == "MEMORY" || words[0] == "XINFO" || words[0] == "OBJECT";
+  return words[has_subcommand && words.size() > 2 ? 2 : 1];
+}
+
 // A flush, and a kind of a later version, give `reset`.
 KeyChange change_of(RedisReply& reply) {
   std::vector<RedisReply> parts = take_list(reply);
@@ -113,27 +118,29 @@ bool FeedReader::is_caught_up() const {
 
 // ---------------------------------------------------------------- requests
 
-RedisCommand FeedReader::request(const Part& part, std::string option, std::int64_t value) const {
-  return {"CRDT.CHANGES",  part.cursor,       "PREFIX",
-          options_.prefix, std::move(option), std::to_string(value)};
+RedisCommand FeedReader::request(const Part& part, std::size_t count) const {
+  return {"CRDT.CHANGES", part.cursor, "PREFIX", options_.prefix, "COUNT", std::to_string(count)};
 }
 
-Pipelines::Answer FeedReader::send(const Part& part, std::vector<RedisCommand> commands) {
+Pipelines::Answer FeedReader::send(const Part& part, std::vector<RedisCommand> commands,
+                                   std::chrono::milliseconds transfer_time) {
   if (options_.db != 0) {
     commands.insert(commands.begin(), {"SELECT", std::to_string(options_.db)});
   }
   // A node may take five seconds to answer BEHIND, and a pipeline queues behind a poll.
   return pipelines_.send(pipeline_of(commands, part.key),
-                         waiting_call(dispatcher(), longest_block));
+                         waiting_call(dispatcher(), longest_block + transfer_time));
 }
 
 void FeedReader::poll(Part& part, Clock::time_point until) {
-  constexpr std::int64_t page_changes = 1000;
   const auto now = Clock::now();
   part.poll_ends = part.progress == Progress::end ? std::min(until, now + longest_block) : now;
   const auto block = std::chrono::ceil<std::chrono::milliseconds>(part.poll_ends - now).count();
-  part.poll = send(
-      part, {block > 0 ? request(part, "BLOCK", block) : request(part, "COUNT", page_changes)});
+  RedisCommand command = request(part, page_size_);
+  if (block > 0) {
+    command.insert(command.end(), {"BLOCK", std::to_string(block)});
+  }
+  part.poll = send(part, {std::move(command)});
 }
 
 Result<RedisReplies> FeedReader::checked(Result<RedisReplies> replies) const {
@@ -262,7 +269,8 @@ Result<std::vector<KeyChange>> FeedReader::leave_late_answers() {
 
 // The first request of a pipeline waits until the node has all that the reader has seen. The last
 // one adds the commands to the cursor.
-asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> commands) {
+asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> commands,
+                                                      std::chrono::milliseconds transfer_time) {
   if (bad_cursor_ || std::ranges::any_of(commands, [](auto& words) { return words.size() < 2; })) {
     co_return std::unexpected(
         bad_cursor_.value_or(Error{ErrorCode::bad_request, "each command needs a key"}));
@@ -272,10 +280,10 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
   std::vector<KeyChange> none;
   for (std::size_t i = 0; i < parts_.size();) {
     const bool has_begun = parts_[i].has_begun();
-    std::vector<RedisCommand> pipeline(1, request(parts_[i], "COUNT", 0));
+    std::vector<RedisCommand> pipeline(1, request(parts_[i], 0));
     std::vector<std::size_t> places;
     for (std::size_t place = 0; has_begun && place < commands.size(); ++place) {
-      if (!is_done[place] && parts_[i].slots.has_key(commands[place][1])) {
+      if (!is_done[place] && parts_[i].slots.has_key(key_of_command(commands[place]))) {
         is_done[place] = true;
         places.push_back(place);
         pipeline.push_back(std::move(commands[place]));
@@ -287,7 +295,7 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
     }
     pipeline.push_back(pipeline.front());
     parts_[i].poll = nullptr;  // its cursor would lack these commands
-    const auto answer = send(parts_[i], std::move(pipeline));
+    const auto answer = send(parts_[i], std::move(pipeline), transfer_time);
     auto replies = co_await pipelines_.take(answer);
     replies = checked(std::move(replies));
     if (replies && replies->size() != places.size() + 2) {

@@ -1,6 +1,7 @@
 // Reads the change feeds of all shards, behind Watch and AsyncWatch.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -16,7 +17,7 @@ namespace starling {
 // It begins with one part for all slots. The answer of a shard tells its slots, and the others
 // become a new part. If one part expires, all begin again, so a program never has to know slots.
 // Strand: that of the dispatcher. Answers change no part before `next` or `run` takes them, so the
-// caller of these may also call the const functions.
+// caller of these may also call the other functions.
 class FeedReader {
  public:
   FeedReader(std::shared_ptr<Dispatcher> dispatcher, WatchOptions options);
@@ -24,10 +25,13 @@ class FeedReader {
   [[nodiscard]] Dispatcher& dispatcher() const { return pipelines_.dispatcher(); }
   asio::awaitable<Result<std::vector<KeyChange>>> next(std::chrono::milliseconds timeout,
                                                        std::stop_token stop);
-  asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands);
+  asio::awaitable<Result<RedisReplies>> run(std::vector<RedisCommand> commands,
+                                            std::chrono::milliseconds transfer_time);
   // For example "following;5f1d…;0-8191=4a07…;8192-16383=ALL". The hash is that of the scope.
   [[nodiscard]] std::string cursor() const;
   [[nodiscard]] bool is_caught_up() const;
+  [[nodiscard]] bool is_synced() const { return phase_ == Phase::following; }
+  void set_page_size(std::size_t changes) { page_size_ = std::max<std::size_t>(changes, 1); }
 
  private:
   using Clock = Pipelines::Clock;
@@ -48,9 +52,9 @@ class FeedReader {
   [[nodiscard]] std::string scope_hash() const;
   [[nodiscard]] bool resume(std::string_view cursor);
   void restart();
-  [[nodiscard]] RedisCommand request(const Part& part, std::string option,
-                                     std::int64_t value) const;
-  [[nodiscard]] Pipelines::Answer send(const Part& part, std::vector<RedisCommand> commands);
+  [[nodiscard]] RedisCommand request(const Part& part, std::size_t count) const;
+  [[nodiscard]] Pipelines::Answer send(const Part& part, std::vector<RedisCommand> commands,
+                                       std::chrono::milliseconds transfer_time = {});
   void poll(Part& part, Clock::time_point until);
   // Returns the replies without that of SELECT, if the first and last one are pages.
   [[nodiscard]] Result<RedisReplies> checked(Result<RedisReplies> replies) const;
@@ -64,6 +68,7 @@ class FeedReader {
   std::optional<Error> bad_cursor_;
   Phase phase_ = Phase::following;
   std::vector<Part> parts_;
+  std::size_t page_size_ = 1000;
 };
 
 }  // namespace starling

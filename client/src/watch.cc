@@ -44,12 +44,21 @@ Result<std::vector<KeyChange>> Watch::next(std::chrono::milliseconds timeout,
 }
 
 Result<RedisReplies> Watch::run(std::vector<RedisCommand> commands) {
-  return thread_->run_and_wait(reader_->run(std::move(commands)));
+  return run(std::move(commands), {});
+}
+
+Result<RedisReplies> Watch::run(std::vector<RedisCommand> commands,
+                                std::chrono::milliseconds transfer_time) {
+  return thread_->run_and_wait(reader_->run(std::move(commands), transfer_time));
 }
 
 std::string Watch::cursor() const { return reader_->cursor(); }
 
 bool Watch::is_caught_up() const { return reader_->is_caught_up(); }
+
+bool Watch::is_synced() const { return reader_->is_synced(); }
+
+void Watch::set_page_size(std::size_t changes) { reader_->set_page_size(changes); }
 
 Result<Subscription> Client::subscribe(ChannelSet channels) {
   Subscription subscription(thread_beside(*thread_), std::move(channels));

@@ -88,6 +88,10 @@ struct Options {
   // A call that waits, such as Watch::next or a pop with a timeout, returns at most this long after
   // its timeout. The node's last reply needs that time, so keep it above a few round trips.
   std::chrono::milliseconds reply_margin{500};
+
+  // For slow links: a call outlasts its deadline while replies keep arriving, and fails after a
+  // silence as long as `deadline`. A large request still needs a deadline that covers its transfer.
+  bool deadline_limits_silence = false;
 };
 
 // Options of a single call. An empty field takes its value from Options.

@@ -29,9 +29,11 @@ struct EndpointStatus {
 
 struct ClientStatus {
   std::vector<EndpointStatus> endpoints;
-  std::uint64_t requests = 0;  // without retries
-  std::uint64_t retries = 0;   // requests that were sent again, to any endpoint
-  std::uint64_t probes = 0;    // connections that only measured an endpoint
+  std::uint64_t requests = 0;    // without retries
+  std::uint64_t retries = 0;     // requests that were sent again, to any endpoint
+  std::uint64_t probes = 0;      // connections that only measured an endpoint
+  std::uint64_t bytes_sent = 0;  // with those of TLS, and of the client's watches and subscriptions
+  std::uint64_t bytes_received = 0;
 };
 
 }  // namespace starling

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -41,6 +42,9 @@ struct KeyChange {
   std::vector<std::string> fields{};  // of an entry of a stream: name, value, …
   // Unix ms. Of the key for `set` and `read`, of a hash field for `put`.
   std::optional<std::int64_t> expires_at_ms{};
+
+  // A `read` of which only `expires_at_ms` is new. A copy that has the key needs no more.
+  [[nodiscard]] bool is_ttl() const { return kind == Kind::read && value == "ttl"; }
   friend bool operator==(const KeyChange&, const KeyChange&) = default;
 };
 [[nodiscard]] std::string_view name(KeyChange::Kind kind);
@@ -78,11 +82,18 @@ class Watch {
   [[nodiscard]] std::string cursor() const;
   // True if the nodes had no further changes at the last `next`.
   [[nodiscard]] bool is_caught_up() const;
+  // False until `synced`, also in a watch that continues from the cursor of such a time.
+  [[nodiscard]] bool is_synced() const;
+  // The changes that each shard may return at once, 1,000 at first. Fewer suit a slow link.
+  void set_page_size(std::size_t changes);
 
-  // Runs Redis commands whose second word is their key, such as {"HGETALL", "cart:1"}. Unlike other
-  // calls, these become a part of the cursor: if a power cut destroys what they have read or
-  // written, the watch resets. A command may run twice.
+  // Runs Redis commands whose first argument is their key, such as {"HGETALL", "cart:1"} or
+  // {"MEMORY", "USAGE", "cart:1"}. Unlike other calls, these become a part of the cursor: if a
+  // power cut destroys what they have read or written, the watch resets. A command may run twice.
   Result<RedisReplies> run(std::vector<RedisCommand> commands);
+  // `transfer_time` is added to the deadline, for many bytes on a slow link.
+  Result<RedisReplies> run(std::vector<RedisCommand> commands,
+                           std::chrono::milliseconds transfer_time);
 
  private:
   friend class Client;
