@@ -28,6 +28,13 @@ inline constexpr std::string_view shard_key = "starling.shard";
                                is_cluster_state(db, key));
 }
 
+// A hub counts the uploads of each edge (decision 0070). The key begins with the prefix of the
+// edge, so that its permissions cover it: "shop17:starling.mirror:0" for database 0.
+inline constexpr std::string_view upload_count_infix = "starling.mirror:";
+[[nodiscard]] constexpr bool is_upload_count(std::uint8_t db, std::string_view key) {
+  return db == internal_db && key.contains(upload_count_infix);
+}
+
 // A program that knows only disk format 1 would take these for ordinary hashes.
 [[nodiscard]] constexpr bool is_internal_of_format_2(std::uint8_t db, std::string_view key) {
   return db == internal_db && (key == functions_key || key == users_key);

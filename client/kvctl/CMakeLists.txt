@@ -127,16 +127,25 @@ starling_library(starling_cli
     export/export_pages.cc
     export/export_redis.cc
     export/redis_target.cc
+    feed/adoption.cc
     feed/broker.cc
+    feed/change_copier.cc
     feed/copy_sides.cc
     feed/key_copier.cc
     feed/key_parts.cc
     feed/mirror_command.cc
+    feed/mirror_link.cc
+    feed/mirror_side.cc
+    feed/mirror_start.cc
+    feed/mirror_state.cc
     feed/mqtt_bridge.cc
     feed/mqtt_command.cc
+    feed/named_parts.cc
+    feed/postponed_keys.cc
     feed/prefix_mirror.cc
     feed/service.cc
     feed/service_report.cc
+    feed/upload_guard.cc
     feed/watch_command.cc
     follow/batch_sender.cc
     follow/change_applier.cc

@@ -122,9 +122,10 @@ Result<bool> is_unfinished_document(Client& client, std::uint8_t db, const std::
 }
 
 Result<bool> holds_document(Client& client, std::uint8_t db, const std::string& key,
-                            std::string_view text) {
+                            std::string_view text, const CallOptions& options) {
   const auto reply = client.execute(
-      {document_command(db, key, {text}, wire::restore_dry_run | wire::restore_compares, 0)});
+      {document_command(db, key, {text}, wire::restore_dry_run | wire::restore_compares, 0)},
+      options);
   if (!reply) {
     return std::unexpected(reply.error());
   }

@@ -31,6 +31,6 @@ namespace starling::cli {
 
 // Lets the node compare its document with this compact text, which --command-memory does not limit.
 [[nodiscard]] Result<bool> holds_document(Client& client, std::uint8_t db, const std::string& key,
-                                          std::string_view text);
+                                          std::string_view text, const CallOptions& options);
 
 }  // namespace starling::cli

@@ -34,9 +34,10 @@ std::vector<CommandSpec> feed_commands() {
                    {"--interval", "TIME", "gather changes for so long after a transfer (1s)"},
                    {"--once", "", "exit when the copies are equal"},
                    {"--adopt", "",
-                    "without cursors: first download the keys of --up that the hub has"},
+                    "after a loss at the edge: first download the keys of --up from the hub"},
                    {"--overwrite", "",
-                    "compare all keys and replace those of the copies; implies --once"},
+                    "replace the copies of --down, or those of --up; implies --once"},
+                   {"--hub-name", "NAME", "keeps the cursors apart, for a second hub of a prefix"},
                    {"--hub-tls-ca", "FILE", "ca.crt of the hub; turns TLS on"},
                    {"--hub-tls-cert", "FILE", "client certificate for the hub"},
                    {"--hub-tls-key", "FILE", "its private key"},
@@ -44,9 +45,8 @@ std::vector<CommandSpec> feed_commands() {
                    {"--hub-password-file", "FILE", "file with the password in its first line"}},
        .details = "Each prefix has one side that writes it; the mirror undoes other writes to the "
                   "copy. The edge works while the hub is unreachable for any time. The cursors "
-                  "are stored in the edge, and the hub keeps nothing for it. Without cursors the "
-                  "mirror refuses a copy that has keys, so that an edge with a new disk does not "
-                  "wipe the hub.",
+                  "are stored in the edge. If a side is new, restored or emptied, the mirror "
+                  "refuses to overwrite keys that may be newer, and names the remedy.",
        .examples = "kvctl mirror --hub a:7001,b:7001,c:7001 --down catalog: --up shop17:",
        .run = run_mirror,
        .takes_options_once = true,

@@ -12,6 +12,7 @@
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/load/function_libraries.h"
 #include "client/kvctl/redis/stream_ids.h"
+#include "crdt/internal_db.h"
 
 namespace starling::cli {
 namespace {
@@ -179,7 +180,7 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     return {};
   }
   const Command& fill = line.stream_end ? *line.stream_end : line.commands.front();
-  if (is_follow_note(fill.db, fill.key)) {
+  if (is_follow_note(fill.db, fill.key) || is_upload_count(fill.db, fill.key)) {
     return {};
   }
   const bool is_new = last_ != std::pair(fill.db, fill.key);

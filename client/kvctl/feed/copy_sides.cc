@@ -1,90 +1,90 @@
 #include "client/kvctl/feed/copy_sides.h"
 
-#include <string>
 #include <utility>
-
-#include "client/kvctl/base/terminal.h"
 
 namespace starling::cli {
 namespace {
 
-Result<std::vector<starling::RedisReply>> all_replies(Result<RedisReplies> replies,
-                                                      const std::vector<RedisCommand>& commands) {
-  if (!replies) {
-    return std::unexpected(std::move(replies.error()));
+RedisCommand element_write(const KeyChange& change, bool only_adds) {
+  const auto& [kind, key, type, element, value, fields, expires_at_ms] = change;
+  if (kind == KeyChange::Kind::remove) {
+    return {type == "hash"   ? "HDEL"
+            : type == "set"  ? "SREM"
+            : type == "zset" ? "ZREM"
+                             : "XDEL",
+            key, element};
   }
-  std::vector<starling::RedisReply> values;
-  for (auto& reply : *replies) {
-    if (!reply) {
-      return std::unexpected(error_of_command(commands[values.size()], std::move(reply.error())));
-    }
-    values.push_back(std::move(*reply));
+  if (type == "hash") {
+    return {only_adds ? "HSETNX" : "HSET", key, element, value};
   }
-  return values;
+  if (type == "set") {
+    return {"SADD", key, element};
+  }
+  if (type == "zset") {
+    return only_adds ? RedisCommand{"ZADD", key, "NX", value, element}
+                     : RedisCommand{"ZADD", key, value, element};
+  }
+  RedisCommand add{"XADD", key, element};
+  add.insert(add.end(), fields.begin(), fields.end());
+  return add;
 }
 
 }  // namespace
 
-Result<RedisReplies> CopySides::try_write(std::vector<RedisCommand> commands) const {
+void CopySides::add_write(const KeyChange& change, std::vector<RedisCommand>& commands) {
+  const bool only_adds = mode == CopyMode::complete;
+  const bool expires = change.expires_at_ms.has_value();
+  const std::string expiry = target.expiry_text(change.expires_at_ms.value_or(0));
+  const auto append_if = [&](bool condition, std::initializer_list<std::string> words) {
+    commands.back().insert(commands.back().end(), words.begin(),
+                           condition ? words.end() : words.begin());
+  };
+  echoes.expect(change);
+  if (change.kind == KeyChange::Kind::set) {
+    commands.push_back({"SET", change.key, change.value});
+    append_if(expires, {"PXAT", expiry});
+    append_if(only_adds, {"NX"});
+  } else if (change.kind == KeyChange::Kind::del) {
+    // Any condition spares a stream, whose consumer groups have to stay.
+    commands.push_back({"DELEX", change.key, "IFDNE", "0000000000000000"});
+  } else if (change.is_ttl()) {
+    commands.push_back({expires ? "PEXPIREAT" : "PERSIST", change.key});
+    append_if(expires, {expiry});
+    append_if(expires && only_adds, {"NX"});
+  } else {
+    commands.push_back(element_write(change, only_adds));
+    if (expires) {
+      commands.push_back({"HPEXPIREAT", change.key, expiry, "FIELDS", "1", change.element});
+    }
+  }
+}
+
+Result<RedisReplies> CopySides::try_write(std::vector<RedisCommand> commands) {
+  for (const RedisCommand& command : commands) {
+    written_keys.insert(command[1]);
+  }
   const auto allowed = commands.empty() ? Result<void>() : before_write();
   return allowed ? target.run(std::move(commands)) : std::unexpected(allowed.error());
 }
 
-Result<void> CopySides::write(const std::vector<RedisCommand>& commands) const {
+Result<void> CopySides::write(const std::vector<RedisCommand>& commands) {
   const auto replies = all_replies(try_write(commands), commands);
   return replies ? Result<void>() : std::unexpected(replies.error());
 }
 
-bool is_about_key(const Error& error) {
-  return error.code == ErrorCode::too_large ||
-         (error.code == ErrorCode::bad_request && error.reason == ErrorReason::none);
+Result<void> CopySides::write_changes(std::span<const KeyChange> changes) {
+  std::vector<RedisCommand> commands;
+  for (const KeyChange& change : changes) {
+    add_write(change, commands);
+  }
+  return write(commands);
 }
 
-Result<std::vector<starling::RedisReply>> read_replies(Watch& side,
-                                                       const std::vector<RedisCommand>& commands) {
-  return all_replies(side.run(commands), commands);
-}
-
-Error error_of_command(const RedisCommand& command, Error error) {
-  error.message.insert(0, command[0] + " " + escaped_key(command[1]) + ": ");
-  return error;
-}
-
-std::vector<RedisCommand> writes_for(const KeyChange& change, CopyMode mode) {
-  using enum KeyChange::Kind;
-  const auto& [kind, key, type, element, value, fields, expires_at_ms] = change;
-  const std::string expiry = std::to_string(expires_at_ms.value_or(0));
-  if (kind == set) {
-    return {expires_at_ms ? RedisCommand{"SET", key, value, "PXAT", expiry}
-                          : RedisCommand{"SET", key, value}};
-  }
-  if (kind == del) {
-    return {{"DEL", key}};
-  }
-  const bool adds = kind == put;
-  if (kind == read) {
-    return {};
-  }
-  const bool only_adds = adds && mode == CopyMode::complete;
-  const std::string hset = only_adds ? "HSETNX" : "HSET";
-  if (type == "hash" && expires_at_ms) {
-    return {{hset, key, element, value}, {"HPEXPIREAT", key, expiry, "FIELDS", "1", element}};
-  }
-  if (type == "hash") {
-    return {adds ? RedisCommand{hset, key, element, value} : RedisCommand{"HDEL", key, element}};
-  }
-  if (type == "zset" && only_adds) {
-    return {{"ZADD", key, "NX", value, element}};
-  }
-  if (type == "set") {
-    return {{adds ? "SADD" : "SREM", key, element}};
-  }
-  if (type == "zset") {
-    return {adds ? RedisCommand{"ZADD", key, value, element} : RedisCommand{"ZREM", key, element}};
-  }
-  RedisCommand command{adds ? "XADD" : "XDEL", key, element};
-  command.insert(command.end(), fields.begin(), fields.end());
-  return type == "stream" ? std::vector<RedisCommand>(1, command) : std::vector<RedisCommand>();
+KeyChange ttl_change(std::string key, std::optional<std::int64_t> expires_at_ms) {
+  return {.kind = KeyChange::Kind::read,
+          .key = std::move(key),
+          .value = "ttl",
+          .expires_at_ms = expires_at_ms};
 }
 
 }  // namespace starling::cli

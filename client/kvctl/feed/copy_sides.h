@@ -1,11 +1,15 @@
-// The two clusters between which a mirror copies keys.
+// The direction in which a mirror copies keys, and its writes.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <set>
+#include <span>
+#include <string>
 #include <vector>
 
-#include <starling/client.h>
+#include "client/kvctl/feed/echoes.h"
+#include "client/kvctl/feed/mirror_side.h"
 
 namespace starling::cli {
 
@@ -14,28 +18,31 @@ enum class CopyMode : std::uint8_t {
   complete,  // the target gains the keys and elements that it lacks, and keeps all that it has
 };
 
-// Reads and writes go through the watches of both sides, so their cursors cover all of them.
 struct CopySides {
-  Watch& source;
-  Watch& target;
-  Client& target_client;
-  std::uint8_t db;
+  MirrorSide& source;
+  MirrorSide& target;
+  MirrorLink& link;
+  CopyMode mode = CopyMode::equalize;
   // Runs between a read of the source and the write that follows from it. An error stops that.
-  std::function<Result<void>()> before_write;
+  std::function<Result<void>()> before_write = [] { return Result<void>(); };
+  Echoes echoes{};
+  std::set<std::string> written_keys{};  // until the caller takes them
 
-  [[nodiscard]] Result<RedisReplies> try_write(std::vector<RedisCommand> commands) const;
-  [[nodiscard]] Result<void> write(const std::vector<RedisCommand>& commands) const;
+  // Appends the commands that give the target the value of the change, and expects their echo. A
+  // `del` fails unless the target has a string. The change must be no `read` of a whole key.
+  void add_write(const KeyChange& change, std::vector<RedisCommand>& commands);
+  [[nodiscard]] Result<RedisReplies> try_write(std::vector<RedisCommand> commands);
+  // These fail if one of the commands does.
+  [[nodiscard]] Result<void> write(const std::vector<RedisCommand>& commands);
+  [[nodiscard]] Result<void> write_changes(std::span<const KeyChange> changes);
 };
 
-// True for a limit or a refusal that concerns one key, so that other keys can still be copied.
-[[nodiscard]] bool is_about_key(const Error& error);
-// Fails if one of the commands does.
-[[nodiscard]] Result<std::vector<starling::RedisReply>> read_replies(
-    Watch& side, const std::vector<RedisCommand>& commands);
-// The error of a reply, with the name and the key of its command.
-[[nodiscard]] Error error_of_command(const RedisCommand& command, Error error);
-// The commands that give a copy the value of the change. None for `read`.
-[[nodiscard]] std::vector<RedisCommand> writes_for(const KeyChange& change,
-                                                   CopyMode mode = CopyMode::equalize);
+[[nodiscard]] inline bool is_whole_read(const KeyChange& change) {
+  return change.kind == KeyChange::Kind::read && !change.is_ttl();
+}
+[[nodiscard]] inline bool is_stream_entry(const KeyChange& change) {
+  return change.kind == KeyChange::Kind::put && change.type == "stream";
+}
+[[nodiscard]] KeyChange ttl_change(std::string key, std::optional<std::int64_t> expires_at_ms);
 
 }  // namespace starling::cli

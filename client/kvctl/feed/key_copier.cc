@@ -1,207 +1,271 @@
 #include "client/kvctl/feed/key_copier.h"
 
 #include <algorithm>
-#include <iterator>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
-#include "client/kvctl/feed/echoes.h"
 #include "client/kvctl/feed/key_parts.h"
 
 namespace starling::cli {
 namespace {
 
 struct KeyState {
-  std::string type;
-  std::optional<std::int64_t> expires_at_ms;
-  // Or the text of a string. Nothing for a stream, and for a key that exceeds the limit of a reply.
-  std::optional<std::string> dump{};
+  std::string type = "none";
+  std::optional<std::int64_t> expires_at_ms{};
+  std::size_t bytes = 0;
+  std::optional<std::string> dump{};  // or the text of a string
+
+  [[nodiscard]] bool exists() const { return type != "none"; }
 };
 
-Result<std::vector<KeyState>> read_states(Watch& side, std::span<const std::string> keys) {
-  std::vector<RedisCommand> commands;
-  for (const std::string& key : keys) {
-    commands.push_back({"TYPE", key});
-    commands.push_back({"PEXPIRETIME", key});
-  }
-  const auto facts = read_replies(side, std::exchange(commands, {}));
-  if (!facts) {
-    return std::unexpected(facts.error());
-  }
-  std::vector<KeyState> states;
-  std::vector<std::size_t> dumped;
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    const std::int64_t expiry = (*facts)[2 * i + 1].number().value_or(-1);
-    states.push_back({(*facts)[2 * i].text().value_or("none"),
-                      expiry < 0 ? std::nullopt : std::optional(expiry)});
-    // RESTORE would remove the consumer groups of a stream.
-    if (states[i].type != "stream" && states[i].type != "none") {
-      commands.push_back({states[i].type == "string" ? "GET" : "DUMP", keys[i]});
-      dumped.push_back(i);
-    }
-  }
-  const auto dumps = side.run(commands);
-  if (!dumps) {
-    return std::unexpected(dumps.error());
-  }
-  for (std::size_t i = 0; i < dumped.size(); ++i) {
-    KeyState& state = states[dumped[i]];
-    if (const auto& dump = (*dumps)[i]) {
-      state.dump = dump->text();
-    } else if (!has_parts(state.type)) {
-      return std::unexpected(error_of_command(commands[i], dump.error()));
-    }
-  }
-  return states;
-}
+struct KeyPair {
+  std::string key;
+  KeyState source{};
+  KeyState target{};
+  bool goes_in_parts = false;
 
-// For a key that both sides have with the same type.
-std::vector<RedisCommand> expiry_writes(const std::string& key, const KeyState& source,
-                                        const KeyState& target, CopyMode mode) {
-  const std::string expiry = std::to_string(source.expires_at_ms.value_or(0));
-  if (is_same_expiry(source.expires_at_ms, target.expires_at_ms)) {
-    return {};
+  [[nodiscard]] bool has_same_type() const { return source.type == target.type; }
+  [[nodiscard]] std::size_t bytes() const {
+    return std::max(source.bytes, has_same_type() ? target.bytes : 0);
   }
-  if (mode == CopyMode::equalize) {
-    return {source.expires_at_ms ? RedisCommand{"PEXPIREAT", key, expiry}
-                                 : RedisCommand{"PERSIST", key}};
+};
+
+Result<void> read_facts(MirrorSide& side, std::span<KeyPair> pairs, KeyState KeyPair::* state) {
+  std::vector<RedisCommand> commands;
+  for (const KeyPair& pair : pairs) {
+    commands.push_back({"TYPE", pair.key});
+    commands.push_back({"PEXPIRETIME", pair.key});
+    commands.push_back({"MEMORY", "USAGE", pair.key});
   }
-  if (source.expires_at_ms && source.type != "string") {
-    return {{"PEXPIREAT", key, expiry, "NX"}};
+  const auto replies = side.run(commands);
+  if (!replies) {
+    return std::unexpected(replies.error());
+  }
+  for (std::size_t i = 0; i < pairs.size(); ++i) {
+    const auto facts = std::span(*replies).subspan(3 * i, 3);
+    if (!facts[0] || !facts[1]) {
+      const std::size_t failed = facts[0] ? 1 : 0;
+      return std::unexpected(error_of_command(commands[3 * i + failed], facts[failed].error()));
+    }
+    constexpr std::int64_t unknown_bytes = 16 << 10;  // for a user without that permission
+    const std::int64_t bytes = facts[2] ? facts[2]->number().value_or(0) : unknown_bytes;
+    pairs[i].*state = {facts[0]->text().value_or("none"), side.expiry_of(facts[1]->number()),
+                       static_cast<std::size_t>(bytes)};
   }
   return {};
 }
 
-std::vector<RedisCommand> whole_writes(const std::string& key, const KeyState& source,
-                                       const KeyState& target, CopyMode mode) {
-  if (source.type == target.type && (source.dump == target.dump || mode == CopyMode::complete)) {
-    return expiry_writes(key, source, target, mode);
+// Dumps compare many small keys in one round trip. But RESTORE would replace the consumer groups of
+// a stream, and the dump of a hash has expiry times of the clock of its side.
+bool needs_parts(const CopySides& sides, const KeyPair& pair) {
+  const bool clocks_differ = sides.source.clock_skew_ms() != sides.target.clock_skew_ms();
+  return has_parts(pair.source.type) &&
+         (pair.bytes() > sides.link.max_dump_bytes() || pair.source.type == "stream" ||
+          (pair.source.type == "hash" && clocks_differ));
+}
+
+Result<void> read_dumps(MirrorSide& side, std::span<KeyPair> pairs, KeyState KeyPair::* state) {
+  std::vector<RedisCommand> commands;
+  std::vector<KeyPair*> dumped;
+  for (KeyPair& pair : pairs) {
+    if (!pair.goes_in_parts && pair.source.exists() && (pair.*state).type == pair.source.type) {
+      commands.push_back({pair.source.type == "string" ? "GET" : "DUMP", pair.key});
+      dumped.push_back(&pair);
+    }
   }
+  auto dumps = side.run(commands);
+  if (!dumps) {
+    return std::unexpected(dumps.error());
+  }
+  for (std::size_t i = 0; i < dumped.size(); ++i) {
+    if (const auto& dump = (*dumps)[i]) {
+      (dumped[i]->*state).dump = dump->text();
+    } else if (has_parts(dumped[i]->source.type)) {
+      dumped[i]->goes_in_parts = true;  // the side has no memory for the dump
+    } else {
+      return std::unexpected(error_of_command(commands[i], dump.error()));
+    }
+  }
+  return {};
+}
+
+void add_expiry_write(CopySides& sides, const KeyPair& pair, std::vector<RedisCommand>& writes) {
+  const auto wanted = pair.source.expires_at_ms;
+  const bool may_write =
+      sides.mode == CopyMode::equalize || (wanted && pair.source.type != "string");
+  if (may_write && !is_same_expiry(wanted, pair.target.expires_at_ms)) {
+    sides.add_write(ttl_change(pair.key, wanted), writes);
+  }
+}
+
+void add_whole_write(CopySides& sides, const KeyPair& pair, std::vector<RedisCommand>& writes) {
+  const auto& [key, source, target, goes_in_parts] = pair;
   if (!source.dump) {
-    return {{"DEL", key}};
+    if (target.exists() && sides.mode == CopyMode::equalize) {
+      sides.echoes.expect({.kind = KeyChange::Kind::del, .key = key});
+      writes.push_back({"DEL", key});
+    }
+  } else if (source.dump == target.dump || (target.dump && sides.mode == CopyMode::complete)) {
+    add_expiry_write(sides, pair, writes);
+  } else if (source.type == "string") {
+    sides.add_write({.key = key, .value = *source.dump, .expires_at_ms = source.expires_at_ms},
+                    writes);
+  } else {
+    sides.echoes.forget(key);
+    writes.push_back({"RESTORE", key,
+                      source.expires_at_ms ? sides.target.expiry_text(*source.expires_at_ms) : "0",
+                      *source.dump, "ABSTTL", "REPLACE"});
   }
-  if (source.type == "string") {
-    return writes_for({.key = key, .value = *source.dump, .expires_at_ms = source.expires_at_ms});
-  }
-  return {{"RESTORE", key, std::to_string(source.expires_at_ms.value_or(0)), *source.dump, "ABSTTL",
-           "REPLACE"}};
 }
 
-// Dumps compare many small keys in one round trip. A large key usually differs in few parts. A
-// target may take a dump that it has no memory to give, and would then get it again and again.
-bool goes_in_parts(const KeyState& source, const KeyState& target, CopyMode mode) {
-  constexpr std::size_t large_bytes = 1u << 20;
-  const bool merges = mode == CopyMode::complete && source.type == target.type;
-  const bool has_dumps = source.dump && (target.dump || source.type != target.type);
-  return has_parts(source.type) && (!has_dumps || (source.dump != target.dump &&
-                                                   (merges || source.dump->size() > large_bytes)));
+// The consumer groups belong to the side of the copy. They keep their stream, without entries.
+Result<void> remove_stream(CopySides& sides, const std::string& key) {
+  const auto facts = sides.target.run({{"XINFO", "GROUPS", key}, {"XLEN", key}});
+  if (!facts) {
+    return std::unexpected(facts.error());
+  }
+  const auto& groups = facts->front();
+  if (groups && groups->list().empty()) {
+    return sides.write({{"DEL", key}});
+  }
+  const bool has_entries = facts->back() && facts->back()->number() > 0;
+  return has_entries ? sides.write({{"XTRIM", key, "MAXLEN", "0"}}) : Result<void>();
 }
 
-Result<void> copy_in_parts(const CopySides& sides, const std::string& key, const KeyState& source,
-                           const KeyState& target, CopyMode mode) {
-  const bool is_new = source.type != target.type;
-  std::vector<RedisCommand> first;
-  if (is_new && target.type != "none") {
-    first.push_back({"DEL", key});
-  }
-  if (is_new && source.type == "stream") {  // it exists without entries, too
-    first.push_back({"XADD", key, "MAXLEN", "0", "0-1", "-", "-"});
-  }
-  auto done = sides.write(first);
-  done = done ? copy_parts(sides, key, source.type, mode) : done;
-  return done ? sides.write(expiry_writes(key, source, is_new ? KeyState() : target, mode)) : done;
-}
-
-Result<void> copy_some(const CopySides& sides, std::span<const std::string> keys, CopyMode mode) {
-  const auto sources = read_states(sides.source, keys);
-  const auto targets = sources ? read_states(sides.target, keys) : sources;
-  if (!targets) {
-    return std::unexpected(targets.error());
+Result<void> copy_in_parts(CopySides& sides, KeyPair& pair) {
+  if (!pair.source.exists()) {
+    return remove_stream(sides, pair.key);
   }
   std::vector<RedisCommand> writes;
-  std::vector<std::size_t> written;  // the place of the key of each write
-  std::vector<std::size_t> in_parts;
-  for (std::size_t i = 0; i < keys.size(); ++i) {
-    const KeyState& source = (*sources)[i];
-    const KeyState& target = (*targets)[i];
-    if (mode == CopyMode::complete && target.type != "none" && target.type != source.type) {
-      continue;
+  if (!pair.has_same_type() && pair.target.exists()) {
+    sides.echoes.forget(pair.key);
+    writes.push_back({"DEL", pair.key});
+    pair.target = {};
+  }
+  if (!pair.has_same_type() && pair.source.type == "stream") {  // it exists without entries, too
+    writes.push_back({"XADD", pair.key, "MAXLEN", "0", "0-1", "-", "-"});
+  }
+  auto done = sides.write(std::exchange(writes, {}));
+  done = done ? copy_parts(sides, pair.key, pair.source.type) : done;
+  if (done) {
+    add_expiry_write(sides, pair, writes);
+  }
+  return done ? sides.write(writes) : done;
+}
+
+Result<void> copy_dumps(CopySides& sides, std::span<KeyPair> pairs) {
+  auto read = read_dumps(sides.source, pairs, &KeyPair::source);
+  read = read ? read_dumps(sides.target, pairs, &KeyPair::target) : read;
+  if (!read) {
+    return read;
+  }
+  std::vector<RedisCommand> writes;
+  std::vector<KeyPair*> written;  // for each write
+  for (KeyPair& pair : pairs) {
+    const bool merges = sides.mode == CopyMode::complete && has_parts(pair.source.type) &&
+                        pair.has_same_type() && pair.source.dump != pair.target.dump;
+    pair.goes_in_parts = pair.goes_in_parts || merges;
+    if (!pair.goes_in_parts) {
+      add_whole_write(sides, pair, writes);
+      written.resize(writes.size(), &pair);
     }
-    if (goes_in_parts(source, target, mode)) {
-      in_parts.push_back(i);
-    } else {
-      std::ranges::move(whole_writes(keys[i], source, target, mode), std::back_inserter(writes));
-      written.resize(writes.size(), i);
-    }
+    pair.source.dump = pair.target.dump = std::nullopt;
   }
   const auto replies = sides.try_write(writes);
   if (!replies) {
     return std::unexpected(replies.error());
   }
   for (std::size_t i = 0; i < writes.size(); ++i) {
-    if (const auto& reply = (*replies)[i]; !reply) {
-      if (!has_parts((*sources)[written[i]].type)) {
-        return std::unexpected(error_of_command(writes[i], reply.error()));
-      }
-      in_parts.push_back(written[i]);  // the dump may exceed --max-value of the target
+    if (const auto& reply = (*replies)[i]; !reply && !has_parts(written[i]->source.type)) {
+      return std::unexpected(error_of_command(writes[i], reply.error()));
+    }
+    // The dump may exceed --max-value of the target.
+    written[i]->goes_in_parts = written[i]->goes_in_parts || !(*replies)[i];
+  }
+  return {};
+}
+
+Result<std::vector<KeyPair>> plan_copies(CopySides& sides, std::span<const std::string> keys) {
+  std::vector<KeyPair> pairs;
+  for (const std::string& key : keys) {
+    pairs.push_back({key});
+  }
+  auto read = read_facts(sides.source, pairs, &KeyPair::source);
+  read = read ? read_facts(sides.target, pairs, &KeyPair::target) : read;
+  if (!read) {
+    return std::unexpected(read.error());
+  }
+  for (KeyPair& pair : pairs) {
+    if (sides.mode == CopyMode::complete && pair.target.exists() && !pair.has_same_type()) {
+      pair.source = pair.target = {};
+    }
+    pair.goes_in_parts =
+        needs_parts(sides, pair) || (!pair.source.exists() && pair.target.type == "stream");
+  }
+  return pairs;
+}
+
+// The first pairs whose dumps fit into one step, and at least one.
+std::span<KeyPair> first_step(const MirrorLink& link, std::span<KeyPair> pairs) {
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < pairs.size(); ++count) {
+    bytes += pairs[count].goes_in_parts ? 0 : pairs[count].bytes();
+    if (count > 0 && bytes > link.step_bytes()) {
+      break;
     }
   }
-  for (const std::size_t i : in_parts) {
-    if (auto copied = copy_in_parts(sides, keys[i], (*sources)[i], (*targets)[i], mode); !copied) {
+  return pairs.first(count);
+}
+
+// Removes each key from `rest` once it is copied.
+Result<void> copy_first_keys(CopySides& sides, std::span<const std::string>& rest,
+                             std::size_t count) {
+  auto pairs = plan_copies(sides, rest.first(std::min(count, rest.size())));
+  if (!pairs) {
+    return std::unexpected(pairs.error());
+  }
+  for (std::span<KeyPair> open = *pairs; !open.empty();) {
+    const std::span<KeyPair> step = first_step(sides.link, open);
+    if (auto copied = copy_dumps(sides, step); !copied) {
       return copied;
     }
+    for (KeyPair& pair : step) {
+      if (auto copied = pair.goes_in_parts ? copy_in_parts(sides, pair) : Result<void>(); !copied) {
+        return copied;
+      }
+      rest = rest.subspan(1);
+    }
+    open = open.subspan(step.size());
+    sides.link.note_success();
   }
   return {};
 }
 
 }  // namespace
 
-Result<void> copy_changes(const CopySides& sides, std::span<const KeyChange> changes,
-                          std::set<std::string>& unsettled) {
-  std::vector<RedisCommand> commands;
-  for (const KeyChange& change : changes) {
-    std::vector<RedisCommand> writes = writes_for(change);
-    if (writes.empty()) {
-      unsettled.insert(change.key);
-    }
-    std::ranges::move(writes, std::back_inserter(commands));
-  }
-  const auto replies = sides.try_write(commands);
-  if (!replies && is_about_key(replies.error())) {
-    std::ranges::transform(changes, std::inserter(unsettled, unsettled.end()), &KeyChange::key);
-    return {};
-  }
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
-  for (std::size_t i = 0; i < commands.size(); ++i) {
-    if (!(*replies)[i]) {  // another type, or an entry that is not the last one
-      unsettled.insert(commands[i][1]);
-    }
-  }
-  return {};
-}
-
-Result<RefusedKeys> copy_keys(const CopySides& sides, const std::set<std::string>& keys,
-                              CopyMode mode) {
+Result<RefusedKeys> copy_keys(CopySides& sides, const std::set<std::string>& keys) {
+  constexpr std::size_t bytes_of_facts = 256;
+  constexpr std::size_t max_keys = 256;
   const std::vector<std::string> all(keys.begin(), keys.end());
   RefusedKeys refused;
-  std::size_t step = 64;
+  bool seeks_refused_key = false;
   for (std::span<const std::string> rest = all; !rest.empty();) {
-    const auto some = rest.first(std::min(step, rest.size()));
-    const auto copied = copy_some(sides, some, mode);
-    if (!copied && !is_about_key(copied.error())) {
-      return std::unexpected(copied.error());
-    }
-    if (!copied && some.size() > 1) {
-      step = 1;
+    const std::size_t count =
+        seeks_refused_key ? 1 : std::min(sides.link.step_bytes() / bytes_of_facts, max_keys);
+    const auto copied = copy_first_keys(sides, rest, count);
+    if (copied || sides.link.may_retry(copied.error())) {
       continue;
     }
-    if (!copied) {
-      refused.emplace(some.front(), copied.error().message);
+    if (!is_about_key(copied.error())) {
+      return std::unexpected(copied.error());
     }
-    rest = rest.subspan(some.size());
+    seeks_refused_key = !seeks_refused_key && rest.size() > 1;
+    if (!seeks_refused_key) {
+      refused.emplace(rest.front(), copied.error().message);
+      rest = rest.subspan(1);
+    }
   }
   return refused;
 }

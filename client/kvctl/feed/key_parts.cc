@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "client/kvctl/base/document_parts.h"
-#include "client/kvctl/feed/echoes.h"
+#include "client/kvctl/feed/named_parts.h"
 
 namespace starling::cli {
 namespace {
@@ -17,67 +17,52 @@ namespace {
 using Texts = std::vector<std::string>;
 
 struct KeyCopy {
-  const CopySides& sides;
+  CopySides& sides;
   const std::string& key;
   const std::string& type;
-  CopyMode mode;
-};
 
-Texts reply_texts(const starling::RedisReply& reply) {
-  return convert_reply<Texts>(reply).value_or(Texts());
-}
+  [[nodiscard]] bool equalizes() const { return sides.mode == CopyMode::equalize; }
+};
 
 // The replies of the source and of the target.
 Result<std::array<starling::RedisReply, 2>> read_both(const CopySides& sides,
                                                       const RedisCommand& command) {
-  auto source = read_replies(sides.source, {command});
-  auto target = source ? read_replies(sides.target, {command}) : source;
+  auto source = sides.source.read({command});
+  auto target = source ? sides.target.read({command}) : source;
   if (!target) {
     return std::unexpected(target.error());
   }
   return std::array{std::move(source->front()), std::move(target->front())};
 }
 
-// `copy_page` handles up to so many parts, and returns true if no others follow. A page of large
-// parts may exceed the limit of a reply, and is then repeated with fewer.
-Result<void> copy_pages(const std::function<Result<bool>(std::size_t)>& copy_page) {
-  for (std::size_t count = 256;;) {
+// `copy_page` handles up to so many parts, and returns true if no others follow. A page that fails
+// on the link, or exceeds the limit of a reply, is repeated with fewer parts.
+Result<void> copy_pages(const KeyCopy& copy,
+                        const std::function<Result<bool>(std::size_t)>& copy_page) {
+  MirrorLink& link = copy.sides.link;
+  for (PageSize size;;) {
+    const std::size_t count = size.items(link);
+    const std::uint64_t bytes_before = link.total_bytes();
     const Result<bool> is_last = copy_page(count);
     if (is_last && *is_last) {
       return {};
     }
-    if (!is_last) {
-      if (count == 1 || !is_about_key(is_last.error())) {
-        return std::unexpected(is_last.error());
-      }
-      count /= 16;
+    if (is_last) {
+      size.note_page(count, link.total_bytes() - bytes_before);
+      link.note_success();
+    } else if (is_about_key(is_last.error()) ? count > 1 : link.may_retry(is_last.error())) {
+      size.shrink();
+    } else {
+      return std::unexpected(is_last.error());
     }
   }
-}
-
-Error gone_after_write(const RedisCommand& read) {
-  return error_of_command(read, {ErrorCode::behind, "a value is gone after its write"});
-}
-
-// No cursor covers a native write until a read through the watch has found it.
-Result<void> write_native(const CopySides& sides, std::vector<Command> writes,
-                          const std::vector<RedisCommand>& reads,
-                          const std::function<bool(const starling::RedisReply&)>& shows_write) {
-  const auto written = sides.target_client.execute(std::move(writes), {.retry_elsewhere = true});
-  const auto found = written ? read_replies(sides.target, reads) : std::unexpected(written.error());
-  if (!found) {
-    return std::unexpected(found.error());
-  }
-  if (!std::ranges::all_of(*found, shows_write)) {
-    return std::unexpected(gone_after_write(reads.front()));
-  }
-  return {};
 }
 
 // ---------------------------------------------------------------- hashes, sets and sorted sets
 
 // Moves `cursor` on, and returns the names of a page.
-Result<Texts> scan_names(const KeyCopy& copy, Watch& side, std::string& cursor, std::size_t count) {
+Result<std::vector<KeyChange>> scan_names(const KeyCopy& copy, MirrorSide& side,
+                                          std::string& cursor, std::size_t count) {
   RedisCommand scan{copy.type == "hash"  ? "HSCAN"
                     : copy.type == "set" ? "SSCAN"
                                          : "ZSCAN",
@@ -85,7 +70,7 @@ Result<Texts> scan_names(const KeyCopy& copy, Watch& side, std::string& cursor, 
   if (copy.type == "hash") {
     scan.emplace_back("NOVALUES");
   }
-  const auto replies = read_replies(side, {scan});
+  const auto replies = side.read({scan});
   if (!replies) {
     return std::unexpected(replies.error());
   }
@@ -93,70 +78,31 @@ Result<Texts> scan_names(const KeyCopy& copy, Watch& side, std::string& cursor, 
   page.resize(2);
   cursor = page[0].text().value_or("0");
   Texts words = reply_texts(page[1]);
-  Texts names;
+  std::vector<KeyChange> names;
   for (std::size_t i = 0; i < words.size(); i += copy.type == "zset" ? 2 : 1) {
-    names.push_back(std::move(words[i]));
+    names.push_back({KeyChange::Kind::put, copy.key, copy.type, std::move(words[i])});
   }
   return names;
 }
 
-// A `put` or a `remove` for each name.
-Result<std::vector<KeyChange>> read_elements(const KeyCopy& copy, Watch& side,
-                                             std::span<const std::string> names) {
-  const bool is_hash = copy.type == "hash";
-  const std::string lookup = is_hash ? "HGET" : copy.type == "set" ? "SISMEMBER" : "ZSCORE";
-  std::vector<RedisCommand> reads;
-  for (const std::string& name : names) {
-    reads.push_back({lookup, copy.key, name});
-    if (is_hash) {
-      reads.push_back({"HPEXPIRETIME", copy.key, "FIELDS", "1", name});
-    }
-  }
-  const auto replies = read_replies(side, reads);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
-  std::vector<KeyChange> elements;
-  auto reply = replies->begin();
-  for (const std::string& name : names) {
-    const starling::RedisReply& value = *reply++;
-    const auto expiry = is_hash ? (reply++)->list() : std::vector<starling::RedisReply>();
-    const bool exists = !value.is_nil() && value.number() != 0;
-    const bool expires = exists && !expiry.empty() && expiry.front().number() > 0;
-    elements.push_back({.kind = exists ? KeyChange::Kind::put : KeyChange::Kind::remove,
-                        .key = copy.key,
-                        .type = copy.type,
-                        .element = name,
-                        .value = value.text().value_or(""),
-                        .expires_at_ms = expires ? expiry.front().number() : std::nullopt});
-  }
-  return elements;
-}
-
-Result<void> copy_named_elements(const KeyCopy& copy, std::span<const std::string> names) {
-  const auto source = read_elements(copy, copy.sides.source, names);
-  const auto target = source ? read_elements(copy, copy.sides.target, names) : source;
+// If the key gets another type meanwhile, a feed names it again.
+Result<void> copy_named_elements(CopySides& sides, std::span<const KeyChange> names) {
+  const auto source = read_parts(sides.source, names);
+  const auto target = source ? read_parts(sides.target, names) : source;
   if (!target) {
     return std::unexpected(target.error());
   }
-  std::vector<RedisCommand> writes;
-  for (std::size_t i = 0; i < names.size(); ++i) {
-    const KeyChange& wanted = (*source)[i];
-    const KeyChange& present = (*target)[i];
-    const bool is_equal = wanted.kind == present.kind && wanted.value == present.value &&
-                          is_same_expiry(wanted.expires_at_ms, present.expires_at_ms);
-    if (!is_equal && (copy.mode == CopyMode::equalize || present.kind == KeyChange::Kind::remove)) {
-      std::ranges::move(writes_for(wanted, copy.mode), std::back_inserter(writes));
-    }
+  if (std::ranges::any_of(*source, is_whole_read) || std::ranges::any_of(*target, is_whole_read)) {
+    return {};
   }
-  return copy.sides.write(writes);
+  return write_differences(sides, *source, *target);
 }
 
 // Compares the elements whose names this side has.
-Result<void> copy_elements_of(const KeyCopy& copy, Watch& side) {
+Result<void> copy_elements_of(const KeyCopy& copy, MirrorSide& side) {
   std::string cursor = "0";
-  Texts names;  // a scan may return more than it was asked for
-  return copy_pages([&](std::size_t count) -> Result<bool> {
+  std::vector<KeyChange> names;  // a scan may return more than it was asked for
+  return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
     if (names.empty()) {
       auto page = scan_names(copy, side, cursor, count);
       if (!page) {
@@ -165,7 +111,7 @@ Result<void> copy_elements_of(const KeyCopy& copy, Watch& side) {
       names = std::move(*page);
     }
     const auto some = std::span(names).last(std::min(count, names.size()));
-    if (const auto copied = copy_named_elements(copy, some); !copied) {
+    if (const auto copied = copy_named_elements(copy.sides, some); !copied) {
       return std::unexpected(copied.error());
     }
     names.resize(names.size() - some.size());
@@ -173,10 +119,10 @@ Result<void> copy_elements_of(const KeyCopy& copy, Watch& side) {
   });
 }
 
+// The elements of the target come first: a new key has none, so its copy reads each element once.
 Result<void> copy_elements(const KeyCopy& copy) {
-  const auto copied = copy_elements_of(copy, copy.sides.source);
-  return copied && copy.mode == CopyMode::equalize ? copy_elements_of(copy, copy.sides.target)
-                                                   : copied;
+  const auto copied = copy.equalizes() ? copy_elements_of(copy, copy.sides.target) : Result<void>();
+  return copied ? copy_elements_of(copy, copy.sides.source) : copied;
 }
 
 // ---------------------------------------------------------------- lists
@@ -184,8 +130,8 @@ Result<void> copy_elements(const KeyCopy& copy) {
 // Keeps the common beginning. A push that runs twice is a difference in the next page.
 Result<void> copy_list(const KeyCopy& copy) {
   std::size_t from = 0;
-  bool may_trim = copy.mode == CopyMode::equalize;
-  return copy_pages([&](std::size_t count) -> Result<bool> {
+  bool may_trim = copy.equalizes();
+  return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
     const auto pages = read_both(
         copy.sides, {"LRANGE", copy.key, std::to_string(from), std::to_string(from + count - 1)});
     if (!pages) {
@@ -219,84 +165,55 @@ Result<void> copy_list(const KeyCopy& copy) {
 // ---------------------------------------------------------------- streams
 
 using EntryId = std::pair<std::uint64_t, std::uint64_t>;
-using EntryPage = std::map<EntryId, Texts>;
-
-std::string entry_id_text(const EntryId& id) {
-  return std::to_string(id.first) + "-" + std::to_string(id.second);
-}
+using EntryPage = std::map<EntryId, KeyChange>;
 
 // Of several entries with one ID, a copy has the first.
-EntryPage entries_of(const starling::RedisReply& range) {
+EntryPage entries_of(const std::string& key, const starling::RedisReply& range) {
   EntryPage page;
-  for (const starling::RedisReply& entry : range.list()) {
-    std::vector<starling::RedisReply> parts = entry.list();
-    parts.resize(2);
-    const std::string text = parts[0].text().value_or("");
-    const char* const end = text.data() + text.size();
+  for (const starling::RedisReply& reply : range.list()) {
+    KeyChange entry = entry_change(key, reply);
+    const char* const end = entry.element.data() + entry.element.size();
     EntryId id;
-    const char* const dash = std::from_chars(text.data(), end, id.first).ptr;
+    const char* const dash = std::from_chars(entry.element.data(), end, id.first).ptr;
     std::from_chars(dash == end ? end : dash + 1, end, id.second);
-    page.emplace(id, reply_texts(parts[1]));
+    page.emplace(id, std::move(entry));
   }
   return page;
 }
 
-// XADD takes no ID below the last one, but the native command does.
-Result<void> add_entries(const KeyCopy& copy, const EntryPage& entries) {
-  std::vector<RedisCommand> adds;
-  for (const auto& [id, fields] : entries) {
-    RedisCommand& add = adds.emplace_back(RedisCommand{"XADD", copy.key, entry_id_text(id)});
-    add.insert(add.end(), fields.begin(), fields.end());
+// The entries up to `end`, and a `remove` for each that only `other` has.
+std::vector<KeyChange> aligned_entries(EntryPage page, const EntryPage& other, const EntryId& end) {
+  for (const auto& [id, entry] : other) {
+    page.try_emplace(id, KeyChange{KeyChange::Kind::remove, entry.key, entry.type, entry.element});
   }
-  const auto replies = copy.sides.try_write(adds);
-  if (!replies) {
-    return std::unexpected(replies.error());
+  std::vector<KeyChange> entries;
+  for (auto at = page.begin(); at != page.end() && at->first <= end; ++at) {
+    entries.push_back(std::move(at->second));
   }
-  std::vector<Command> puts;
-  std::vector<RedisCommand> reads;
-  for (std::size_t i = 0; i < adds.size(); ++i) {
-    if (const RedisCommand& add = adds[i]; !(*replies)[i]) {
-      puts.push_back(
-          {CommandCode::stream_put, copy.sides.db, copy.key, {add.begin() + 2, add.end()}});
-      reads.push_back({"XRANGE", copy.key, add[2], add[2]});
-    }
-  }
-  return write_native(copy.sides, std::move(puts), reads,
-                      [](const starling::RedisReply& found) { return !found.list().empty(); });
+  return entries;
 }
 
 Result<void> copy_stream(const KeyCopy& copy) {
   constexpr EntryId last_id{UINT64_MAX, UINT64_MAX};
   std::string from = "-";
-  return copy_pages([&](std::size_t count) -> Result<bool> {
+  return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
     const auto pages =
         read_both(copy.sides, {"XRANGE", copy.key, from, "+", "COUNT", std::to_string(count)});
     if (!pages) {
       return std::unexpected(pages.error());
     }
-    EntryPage source = entries_of((*pages)[0]);
-    EntryPage target = entries_of((*pages)[1]);
+    const EntryPage source = entries_of(copy.key, (*pages)[0]);
+    const EntryPage target = entries_of(copy.key, (*pages)[1]);
     const auto end_of = [&](const starling::RedisReply& range, const EntryPage& page) {
       return range.list().size() < count ? last_id : page.rbegin()->first;
     };
     const EntryId end = std::min(end_of((*pages)[0], source), end_of((*pages)[1], target));
-    source.erase(source.upper_bound(end), source.end());
-    target.erase(target.upper_bound(end), target.end());
-    std::vector<RedisCommand> removals;
-    for (const auto& [id, fields] : target) {
-      const auto own = source.find(id);
-      if (copy.mode == CopyMode::equalize && (own == source.end() || own->second != fields)) {
-        removals.push_back({"XDEL", copy.key, entry_id_text(id)});
-      } else {
-        source.erase(id);
-      }
-    }
-    auto done = copy.sides.write(removals);
-    done = done ? add_entries(copy, source) : done;
+    const auto done = write_differences(copy.sides, aligned_entries(source, target, end),
+                                        aligned_entries(target, source, end));
     if (!done) {
       return std::unexpected(done.error());
     }
-    from = "(" + entry_id_text(end);
+    from = "(" + std::to_string(end.first) + "-" + std::to_string(end.second);
     return end == last_id;
   });
 }
@@ -313,7 +230,7 @@ Result<void> copy_remove_wins_set(const KeyCopy& copy) {
   const auto write_each = [&](const char* command, const Texts& of, const Texts& unless_in) {
     Texts left;
     std::ranges::set_difference(of, unless_in, std::back_inserter(left));  // both come sorted
-    return copy_pages([&](std::size_t count) -> Result<bool> {
+    return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
       std::vector<RedisCommand> writes;
       for (const std::string& member : std::span(left).last(std::min(count, left.size()))) {
         writes.push_back({command, copy.key, member});
@@ -325,26 +242,28 @@ Result<void> copy_remove_wins_set(const KeyCopy& copy) {
       return left.empty();
     });
   };
-  const auto removed =
-      copy.mode == CopyMode::equalize ? write_each("CRDT.RWREM", target, source) : Result<void>();
+  const auto removed = copy.equalizes() ? write_each("CRDT.RWREM", target, source) : Result<void>();
   return removed ? write_each("CRDT.RWADD", source, target) : removed;
 }
 
 // A document that the target cannot read within its --command-memory is compared by the node.
 Result<bool> target_holds(const KeyCopy& copy, const std::string& document) {
-  const auto present = read_replies(copy.sides.target, {{"JSON.GET", copy.key}});
+  MirrorSide& target = copy.sides.target;
+  const auto present = target.read({{"JSON.GET", copy.key}});
   if (present) {
     return present->front().text() == document;
   }
   return is_about_key(present.error())
-             ? holds_document(copy.sides.target_client, copy.sides.db, copy.key, document)
+             ? holds_document(target.client(), target.db(), copy.key, document,
+                              target.native_call(document.size()))
              : std::unexpected(present.error());
 }
 
 // Only native commands take a document that has grown beyond --max-value.
 Result<void> copy_document(const KeyCopy& copy) {
-  const auto read = read_replies(copy.sides.source, {{"JSON.GET", copy.key}});
-  const auto exists = read ? read_replies(copy.sides.target, {{"EXISTS", copy.key}}) : read;
+  MirrorSide& target = copy.sides.target;
+  const auto read = copy.sides.source.read({{"JSON.GET", copy.key}});
+  const auto exists = read ? target.read({{"EXISTS", copy.key}}) : read;
   if (!exists) {
     return std::unexpected(exists.error());
   }
@@ -352,9 +271,8 @@ Result<void> copy_document(const KeyCopy& copy) {
   if (!source) {
     return {};
   }
-  if (copy.mode == CopyMode::complete && exists->front().number() != 0) {
-    const auto is_unfinished =
-        is_unfinished_document(copy.sides.target_client, copy.sides.db, copy.key);
+  if (!copy.equalizes() && exists->front().number() != 0) {
+    const auto is_unfinished = is_unfinished_document(target.client(), target.db(), copy.key);
     if (!is_unfinished || !*is_unfinished) {
       return is_unfinished ? Result<void>() : std::unexpected(is_unfinished.error());
     }
@@ -364,10 +282,10 @@ Result<void> copy_document(const KeyCopy& copy) {
     if (auto allowed = copy.sides.before_write(); !allowed) {
       return allowed;
     }
+    copy.sides.written_keys.insert(copy.key);
     const auto written =
-        start_in_parts(copy.sides.target_client,
-                       {{CommandCode::json_set, copy.sides.db, copy.key, {*source}}},
-                       {.retry_elsewhere = true})
+        start_in_parts(target.client(), {{CommandCode::json_set, target.db(), copy.key, {*source}}},
+                       target.native_call(source->size()))
             .get();
     is_equal = written ? target_holds(copy, *source) : std::unexpected(written.error());
   }
@@ -393,10 +311,9 @@ PartCopier part_copier(std::string_view type) {
 
 bool has_parts(std::string_view type) { return part_copier(type) != nullptr; }
 
-Result<void> copy_parts(const CopySides& sides, const std::string& key, const std::string& type,
-                        CopyMode mode) {
+Result<void> copy_parts(CopySides& sides, const std::string& key, const std::string& type) {
   const PartCopier copier = part_copier(type);
-  return copier != nullptr ? copier({sides, key, type, mode}) : Result<void>();
+  return copier != nullptr ? copier({sides, key, type}) : Result<void>();
 }
 
 }  // namespace starling::cli

@@ -12,7 +12,7 @@ namespace starling::cli {
 // `type` is as TYPE answers.
 [[nodiscard]] bool has_parts(std::string_view type);
 // The key of the target must have this type, or none. Its expiry time is left to the caller.
-[[nodiscard]] Result<void> copy_parts(const CopySides& sides, const std::string& key,
-                                      const std::string& type, CopyMode mode);
+[[nodiscard]] Result<void> copy_parts(CopySides& sides, const std::string& key,
+                                      const std::string& type);
 
 }  // namespace starling::cli

@@ -1,6 +1,5 @@
 // kvctl mirror: its options, and a thread for each prefix.
 #include <algorithm>
-#include <atomic>
 #include <chrono>
 #include <expected>
 #include <string>
@@ -13,6 +12,7 @@
 #include "client/kvctl/base/password.h"
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/prefix_mirror.h"
+#include "client/kvctl/feed/service.h"
 
 namespace starling::cli {
 namespace {
@@ -35,6 +35,8 @@ std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocatio
       }
       plans.push_back({.prefix = std::move(prefix),
                        .is_up = is_up,
+                       .hub_addresses = call.option("--hub"),
+                       .hub_name = call.option("--hub-name"),
                        .adopts = call.has("--adopt"),
                        .overwrites = call.has("--overwrite"),
                        // A service with --overwrite would wipe the hub after the loss of a disk.
@@ -44,6 +46,13 @@ std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocatio
   }
   if (plans.empty()) {
     return std::unexpected("name a prefix with --down or --up");
+  }
+  if (call.has("--overwrite") && plans.front().is_up != plans.back().is_up) {
+    return std::unexpected(
+        "--overwrite takes one direction: --down replaces keys of the edge, --up those of the hub");
+  }
+  if (call.option("--hub-name").contains(':')) {
+    return std::unexpected("--hub-name must not have a colon");
   }
   return plans;
 }
@@ -79,6 +88,20 @@ std::expected<Globals, std::string> hub_globals(const Globals& edge, const Invoc
   return hub;
 }
 
+// One after the other, so that each prefix has the whole link, and a refusal stops no other prefix.
+int run_each_once(const Globals& globals, const std::vector<MirrorPlan>& plans) {
+  int exit = exit_ok;
+  for (const MirrorPlan& plan : plans) {
+    if (const auto failure = mirror_prefix(globals, plan)) {
+      exit = fail(globals, *failure);
+      if (exit != exit_refused) {
+        break;
+      }
+    }
+  }
+  return exit;
+}
+
 }  // namespace
 
 int run_mirror(Session& session, const Invocation& call) {
@@ -88,22 +111,30 @@ int run_mirror(Session& session, const Invocation& call) {
   if (!of_hub) {
     return fail(globals, usage_failure("mirror: " + of_hub.error(), "kvctl help mirror"));
   }
-  std::atomic<int> exit = exit_ok;
-  std::vector<std::jthread> threads;
+  std::vector<std::string> upload_state_keys;
+  for (const MirrorPlan& plan : *plans) {
+    if (plan.is_up) {
+      upload_state_keys.push_back(plan.state_key());
+    }
+  }
   for (MirrorPlan& plan : *plans) {
+    plan.db = globals.db;
     plan.edge = session.client_options();
     plan.hub = Session(*of_hub).client_options();
-    threads.emplace_back([&globals, &plan, &exit] {
-      const auto failure = mirror_prefix(globals, plan);
-      if (failure && failure->code == keys_refused) {
-        exit = fail(globals, *failure);  // the other prefixes continue
-      } else if (failure) {
-        exit_with(globals, *failure);
-      }
-    });
+    plan.hub.connect_timeout = plan.hub.deadline;  // a handshake needs several round trips
+    plan.hub.deadline *= std::clamp<int>(static_cast<int>(of_hub->nodes.size()), 2, 4);
+    plan.hub.deadline_limits_silence = true;
+    plan.upload_state_keys = upload_state_keys;
   }
-  threads.clear();
-  return exit;
+  if (plans->front().is_once) {
+    return run_each_once(globals, *plans);
+  }
+  std::vector<std::jthread> threads;
+  for (const MirrorPlan& plan : *plans) {
+    threads.emplace_back(
+        [&] { exit_with(globals, mirror_prefix(globals, plan).value_or(Failure())); });
+  }
+  return exit_ok;  // not reached: the threads end only with the process
 }
 
 }  // namespace starling::cli

@@ -91,6 +91,25 @@ void reader_saw_lost_write(Stage& stage) {
   expect_resets(stage, reader, 1);
 }
 
+// No entry of the process survives, so no seal covers it.
+void reader_saw_lost_process(Stage& stage) {
+  FeedReader reader = begin_reading(stage, 2);
+  stage.isolate(0);
+  stage.kill(0);
+  stage.start(0);
+  stage.run(10 * second);
+  stage.hold_syncs(0);
+  stage.set(0, "k", "lost");
+  (void)reader.poll(0);
+  stage.cut_power(0);
+  stage.cluster().hold_syncs(0, false);
+  stage.heal();
+  stage.start(0);
+  stage.run(20 * second);
+  reader.check_copy(0);
+  expect_resets(stage, reader, 1);
+}
+
 void reader_passes_restarts(Stage& stage) {
   FeedReader reader = begin_reading(
       stage, 2, [](replica::Config& config) { config.feed_retention = std::chrono::hours(1); });
@@ -130,7 +149,7 @@ void upload_arrives_late(Stage& stage) {
   std::map<std::string, std::string> edge;
   const auto upload = [&](const std::string& key) {
     stage.set(0, key, edge[key]);
-    echoes.expect(std::array{KeyChange{.key = key, .type = "string", .value = edge[key]}});
+    echoes.expect({.key = key, .type = "string", .value = edge[key]});
   };
   const auto follow_hub = [&] {
     stage.settle();
@@ -140,9 +159,9 @@ void upload_arrives_late(Stage& stage) {
                          .type = change.parts[2].text,
                          .value = change.parts[4].text});
     }
-    const auto keys = echoes.other_keys(changes);
-    std::ranges::for_each(keys, upload);
-    return keys.size();
+    echoes.remove_from(changes);
+    std::ranges::for_each(changes, upload, &KeyChange::key);
+    return changes.size();
   };
   edge["x"] = "new";
   upload("x");
@@ -162,6 +181,9 @@ constexpr std::array of_feeds{
              reader_meets_state_transfer},
     Scenario{"reader_saw_lost_write",
              "a cursor expires if a power cut destroys a value it has seen", reader_saw_lost_write},
+    Scenario{"reader_saw_lost_process",
+             "a cursor expires if a power cut destroys all writes of a process",
+             reader_saw_lost_process},
     Scenario{"reader_passes_restarts", "a cursor continues through restarts and seals",
              reader_passes_restarts},
     Scenario{"retention_ends", "the log is kept for --feed-retention, and no longer",

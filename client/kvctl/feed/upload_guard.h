@@ -1,0 +1,45 @@
+// Keeps the losses of an edge away from its hub.
+#pragma once
+
+#include <cstdint>
+#include <future>
+#include <optional>
+
+#include "client/kvctl/feed/mirror_side.h"
+#include "client/kvctl/feed/mirror_state.h"
+
+namespace starling::cli {
+
+// An edge that was flushed or has evicted keys would upload deletes. An edge that was restored, or
+// runs on an older copy of its disk, would take the hub back in time. It cannot tell that by
+// itself, so both sides count the uploads: the edge first, and on its disk.
+class UploadGuard {
+ public:
+  // Keeps references to all.
+  UploadGuard(const MirrorPlan& plan, MirrorSide& edge, MirrorSide& hub, StoredMirrorState& state)
+      : plan_(plan), edge_(edge), hub_(hub), state_(state) {}
+
+  // Empty if the hub has no count.
+  [[nodiscard]] Result<std::optional<std::uint64_t>> uploads_at_hub();
+  // True if the edge is set to evict keys. A user without the permission gets false.
+  [[nodiscard]] Result<bool> edge_evicts();
+  // Since the start of the edge. A user without the permission gets 0.
+  [[nodiscard]] Result<std::int64_t> evicted_keys();
+  // Fails, and makes all prefixes of --up adopt, if the edge has evicted keys since the state was
+  // stored.
+  [[nodiscard]] Result<void> check_evictions();
+  [[nodiscard]] Result<void> require_adoption();
+
+  // Between a read of the edge and the write to the hub that follows from it.
+  [[nodiscard]] Result<void> before_upload();
+  [[nodiscard]] Result<void> end_round();
+
+ private:
+  const MirrorPlan& plan_;
+  MirrorSide& edge_;
+  MirrorSide& hub_;
+  StoredMirrorState& state_;
+  std::future<Result<Reply>> count_written_;  // valid from the first upload of a round on
+};
+
+}  // namespace starling::cli
