@@ -304,6 +304,7 @@ starling_library(starling_resp
     resp/commands/scripting.cc
     resp/commands/sentinel.cc
     resp/commands/server.cc
+    resp/commands/services.cc
     resp/commands/sets.cc
     resp/commands/sort.cc
     resp/commands/sorted_set_algebra.cc
@@ -379,6 +380,7 @@ starling_library(starling_resp
     resp/redis_parameters.cc
     resp/sentinel.cc
     resp/server.cc
+    resp/service_reports.cc
     resp/settings.cc
     resp/slow_log.cc
     resp/statistics.cc
@@ -457,6 +459,7 @@ starling_library(starling_node
     node/page_data.cc
     node/redis_backend.cc
     node/resources.cc
+    node/service_file.cc
     node/setup.cc
     node/shutdown.cc
     node/startup.cc

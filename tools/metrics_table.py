@@ -25,6 +25,7 @@ def metrics(source: str) -> list[tuple[str, ...]]:
         samples = source[one.end() : following.start() if following else len(source)]
         labels = dict.fromkeys(re.findall(r'\{"(\w+)",', samples.split("\n}\n")[0]))
         labels |= dict.fromkeys(["peer", "node"] if re.search(r"\bper_(heard_)?peer\(", samples) else [])
+        labels |= dict.fromkeys(["service", "direction", "db", "subject"] if "per_service(" in samples else [])
         rows.append((f"`{joined(name)}`", kind, " ".join(f"`{label}`" for label in labels), joined(meaning)))
     return sorted(rows)
 

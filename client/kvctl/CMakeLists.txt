@@ -114,6 +114,7 @@ starling_library(starling_cli
     commands/requests.cc
     commands/run_command.cc
     commands/salvage_command.cc
+    commands/service_findings.cc
     commands/shard_command.cc
     commands/shell.cc
     commands/strong_advice.cc

@@ -141,3 +141,32 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}'
           description: 'Replace the file; the node reads it again without a restart.'
+      - alert: StarlingServiceDown
+        expr: starling_service_up == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.service }} {{ $labels.direction }} {{ $labels.subject }} at {{ $labels.instance }} is down'
+          description: 'It copies nothing. `kvctl doctor` at this node shows its last problem, and how to forget a retired service.'
+      - alert: StarlingServiceLags
+        expr: starling_service_lag_seconds > 60
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.service }} {{ $labels.direction }} {{ $labels.subject }} at {{ $labels.instance }} is {{ $value | humanizeDuration }} behind'
+          description: 'Its link is down or too slow. `kvctl doctor` at this node shows which.'
+      - alert: StarlingServiceKeysFail
+        expr: starling_service_failing_keys > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.service }} {{ $labels.direction }} {{ $labels.subject }} at {{ $labels.instance }} cannot copy {{ $value }} keys'
+          description: '`kvctl doctor` at this node names some of them, with the reason.'
+      - alert: StarlingServiceDropsMessages
+        expr: >  # the second line is for losses before the first scrape
+          increase(starling_service_dropped_messages_total[1h]) > 0
+          or (starling_service_dropped_messages_total > 0 unless starling_service_dropped_messages_total offset 1h)
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.service }} {{ $labels.direction }} {{ $labels.subject }} at {{ $labels.instance }} has lost messages'
+          description: 'The node refused them, or the broker dropped them. The log of the bridge names the cause.'

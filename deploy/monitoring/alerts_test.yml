@@ -122,3 +122,24 @@ tests:
         eval_time: 1h
         exp_samples:
           - {labels: '{alertname="StarlingBackupTooOld",shard="s2"}', value: 1}
+  - name: mirrors and bridges
+    interval: 1m
+    input_series:
+      - {series: 'starling_service_up{subject="good"}', values: '1x117 0x2'}  # a restart
+      - {series: 'starling_service_up{subject="bad"}', values: '0x120'}
+      - {series: 'starling_service_lag_seconds{subject="good"}', values: '1x110 60+60x9'}  # a short outage
+      - {series: 'starling_service_lag_seconds{subject="bad"}', values: '0+60x120'}
+      - {series: 'starling_service_failing_keys{subject="good"}', values: '0x120'}
+      - {series: 'starling_service_failing_keys{subject="bad"}', values: '1x120'}
+      - {series: 'starling_service_dropped_messages_total{subject="good"}', values: '0x10 5x109'}  # long ago
+      - {series: 'starling_service_dropped_messages_total{subject="bad"}', values: '0x110 5x9'}
+      - {series: 'starling_service_dropped_messages_total{subject="new"}', values: '_x110 5x10'}
+    promql_expr_test:
+      - expr: count by (alertname, subject) (ALERTS{alertstate="firing"})
+        eval_time: 2h
+        exp_samples:
+          - {labels: '{alertname="StarlingServiceDown",subject="bad"}', value: 1}
+          - {labels: '{alertname="StarlingServiceLags",subject="bad"}', value: 1}
+          - {labels: '{alertname="StarlingServiceKeysFail",subject="bad"}', value: 1}
+          - {labels: '{alertname="StarlingServiceDropsMessages",subject="bad"}', value: 1}
+          - {labels: '{alertname="StarlingServiceDropsMessages",subject="new"}', value: 1}

@@ -196,6 +196,37 @@ void write_data_metrics(MetricsText& text, const NodeStatus& status) {
   }
 }
 
+void write_service_metrics(MetricsText& text, const std::vector<ServiceFigures>& services) {
+  const auto per_service = [&](auto ServiceFigures::* figure) {
+    for (const ServiceFigures& one : services) {
+      text.sample(one.*figure, {{"service", one.service},
+                                {"direction", one.direction},
+                                {"db", one.db},
+                                {"subject", one.subject}});
+    }
+  };
+  text.gauge(
+      "starling_service_up",
+      "1 if this mirror or MQTT bridge has reported in the last 10 seconds, and has not stopped.");
+  per_service(&ServiceFigures::up);
+  text.gauge("starling_service_lag_seconds",
+             "Time since the service last had all changes of its source.");
+  per_service(&ServiceFigures::lag_seconds);
+  text.gauge("starling_service_backlog_changes",
+             "Changes that the service knows of and has not copied yet.");
+  per_service(&ServiceFigures::backlog);
+  text.counter("starling_service_sent_bytes_total", "Bytes sent to the hub or broker.");
+  per_service(&ServiceFigures::sent_bytes);
+  text.counter("starling_service_received_bytes_total", "Bytes received from the hub or broker.");
+  per_service(&ServiceFigures::received_bytes);
+  text.gauge("starling_service_failing_keys",
+             "Keys that the service cannot copy; `kvctl doctor` names some.");
+  per_service(&ServiceFigures::failing_keys);
+  text.counter("starling_service_dropped_messages_total",
+               "MQTT messages that the node refused, or that the broker is known to have dropped.");
+  per_service(&ServiceFigures::dropped);
+}
+
 void write_strong_metrics(MetricsText& text, const replica::StrongView& strong) {
   const auto flag = [](bool is_on) { return std::uint64_t{is_on ? 1U : 0U}; };
   text.gauge("starling_strong_quorum", "1 if this node hears a leader of strong keys.")
@@ -503,6 +534,7 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
     write_peer_metrics(text, snapshot->view);
     write_lag_metrics(text, *snapshot);
     write_data_metrics(text, *snapshot);
+    write_service_metrics(text, snapshot->measured.services);
     write_shell_metrics(text, snapshot->counters);
   }
   if (snapshot != nullptr && !snapshot->certificates.empty()) {

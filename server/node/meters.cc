@@ -63,6 +63,20 @@ Measurements Meters::read(const replica::View& view) {
       measured.command_durations.emplace(command->name, durations_of(counts));
     }
   }
+  for (const auto& [name, report] : redis_.services().all()) {
+    measured.services.push_back(
+        {.service = name.service,
+         .direction = name.direction,
+         .db = name.db,
+         .subject = name.subject,
+         .up = report.is_up(measured.monotonic_us) ? 1U : 0U,
+         .lag_seconds = static_cast<double>(report.lag_ms(measured.monotonic_us)) / 1000,
+         .backlog = report.backlog,
+         .sent_bytes = report.sent_bytes,
+         .received_bytes = report.received_bytes,
+         .failing_keys = report.failing_keys,
+         .dropped = report.dropped});
+  }
   measured.history = history_;
   return measured;
 }

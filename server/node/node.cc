@@ -16,6 +16,7 @@
 #include "server/node/meters.h"
 #include "server/node/redis_backend.h"
 #include "server/node/resources.h"
+#include "server/node/service_file.h"
 #include "server/node/shutdown.h"
 #include "server/node/startup.h"
 #include "server/replica/shards/shards.h"
@@ -90,6 +91,8 @@ class Node::Impl final : public Outputs {
   Shutdown shutdown_{node_.events.context, listeners_, node_.log};
   AdminClient admin_{node_.http.get(), loop_, listeners_, listeners_.redis().server()};
   Meters meters_{node_, listeners_.redis().server()};
+  ServiceFile service_file_{config_.data / "services", listeners_.redis().server(),
+                            workers_.checkpoints, node_.log};
   FaultLog faults_;
   FreedMemory freed_memory_{loop_, workers_.of_state()};
   IdleCleanup idle_cleanup_{*node_.store, workers_.checkpoints, node_.log};
@@ -135,6 +138,7 @@ void Node::Impl::after_second() {
                           static_cast<double>(process_usage().resident_bytes);
   freed_memory_.after_second(load_.rates().cpu_cores, load_.rates().traffic_bytes, headroom);
   idle_cleanup_.after_second();
+  service_file_.after_second();
   second_timer_.expires_after(std::chrono::seconds(1));
   second_timer_.async_wait([this](std::error_code error) {
     if (!error) {
@@ -194,6 +198,7 @@ void Node::Impl::stop_threads() {
   for (Worker* worker : workers_.of_state()) {
     worker->stop();
   }
+  service_file_.store_now();
   if (traces_) {
     traces_->stop();
   }

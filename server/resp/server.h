@@ -29,6 +29,7 @@
 #include "server/resp/scripting/script_output.h"
 #include "server/resp/scripting/scripts.h"
 #include "server/resp/sentinel.h"
+#include "server/resp/service_reports.h"
 #include "server/resp/session/waiters.h"
 #include "server/resp/slow_log.h"
 #include "server/resp/statistics.h"
@@ -151,6 +152,7 @@ class Server {
   [[nodiscard]] Statistics& statistics() { return statistics_; }
   [[nodiscard]] KeySampler& key_sampler() { return key_sampler_; }
   [[nodiscard]] SlowLog& slow_log() { return slow_log_; }
+  [[nodiscard]] ServiceReports& services() { return services_; }
   [[nodiscard]] LatencyMonitor& latency_monitor() { return latency_monitor_; }
   [[nodiscard]] RedisParameters& redis_parameters() { return redis_parameters_; }
   // Counts all requests since the start. CONFIG RESETSTAT does not reset it.
@@ -181,6 +183,7 @@ class Server {
   Statistics statistics_;
   KeySampler key_sampler_;
   SlowLog slow_log_;
+  ServiceReports services_;
   LatencyMonitor latency_monitor_;
   RedisParameters redis_parameters_;
   std::map<std::uint64_t, Session*> sessions_;

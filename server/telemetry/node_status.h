@@ -24,6 +24,21 @@
 
 namespace starling {
 
+// The figures of a mirror or MQTT bridge. They name no keys.
+struct ServiceFigures {
+  std::string service;
+  std::string direction;
+  std::string db;
+  std::string subject;
+  std::uint64_t up = 0;  // or 1
+  double lag_seconds = 0;
+  std::uint64_t backlog = 0;
+  std::uint64_t sent_bytes = 0;
+  std::uint64_t received_bytes = 0;
+  std::uint64_t failing_keys = 0;
+  std::uint64_t dropped = 0;
+};
+
 // The figures that `Meters` derives from the core and the Redis listener.
 struct Measurements {
   std::uint64_t monotonic_us = 0;                    // when they were taken
@@ -33,6 +48,7 @@ struct Measurements {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
   std::map<std::string, Durations> command_durations;  // by name
+  std::vector<ServiceFigures> services;
   History history;
 };
 

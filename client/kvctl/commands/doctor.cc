@@ -15,6 +15,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "client/kvctl/commands/service_findings.h"
 #include "client/kvctl/commands/strong_advice.h"
 #include "wire/messages.h"
 
@@ -55,6 +56,7 @@ class Examination {
       check_security_files(*redis);
       check_client_limit(*redis);
       check_directory(*redis);
+      check_services(*redis);
       if (view && view->members.size() > 1) {
         check_strong_keys(*redis, *view);
       }
@@ -263,6 +265,22 @@ class Examination {
     if (!error && open_to_others != perms::none) {
       trouble("other users of this machine may enter the data directory",
               "chmod 0700 " + directory);
+    }
+  }
+
+  // The user of a node without services needs no permission for CRDT.SERVICES.
+  void check_services(RedisConnection& redis) {
+    auto reply = redis.call({"INFO", "server"});
+    if (reply && number_behind(reply->text, "\nknown_services:") == 0) {
+      return;
+    }
+    reply = reply ? redis.call({"CRDT.SERVICES"}) : reply;
+    if (!reply) {
+      unchecked("mirrors and bridges", reply.error());
+      return;
+    }
+    for (const auto& [text, fix] : service_findings(*reply)) {
+      findings_.push_back({.is_fine = fix.empty(), .text = text, .fix = fix});
     }
   }
 

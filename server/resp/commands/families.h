@@ -57,5 +57,6 @@ namespace starling::resp {
 [[nodiscard]] std::span<const Binding> refused_commands();
 [[nodiscard]] std::span<const Binding> feed_commands();
 [[nodiscard]] std::span<const Binding> crdt_commands();
+[[nodiscard]] std::span<const Binding> service_commands();
 
 }  // namespace starling::resp

@@ -96,6 +96,9 @@ void server_section(Report& out) {
   for (std::size_t i = 0; i < out.facts.security_file_problems.size(); ++i) {
     out.line("security_file_problem_" + std::to_string(i), out.facts.security_file_problems[i]);
   }
+  if (const std::size_t services = out.server.services().all().size(); services > 0) {
+    out.line("known_services", services);
+  }
   out.line("io_threads_active", out.facts.io_threads > 0 ? 1 : 0);
   out.line("hz", 10);
   out.line("configured_hz", 10);

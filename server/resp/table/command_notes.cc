@@ -556,6 +556,8 @@ constexpr CommandNotes all_notes[] = {
     {"crdt.horizon", "O(N) for the members",
      "Stays where it is until the partition heals."},
     {"crdt.status", "O(N) for all members", ""},
+    {"crdt.report", "O(N) for the fields", ""},
+    {"crdt.services", "O(N) for the services", ""},
     {"crdt.rwadd", "O(N) for the given elements", "A concurrent remove wins."},
     {"crdt.rwrem", "O(N) for the given elements", "Wins over every concurrent add."},
     {"crdt.rwismember", "O(1)", ""},

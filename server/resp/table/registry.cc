@@ -55,6 +55,7 @@ std::vector<CommandFamily> command_families() {
       {feed_commands(), true},
       {crdt_commands(), false},
       {crdt_commands_on_data(), true},
+      {service_commands(), false},
   };
 }
 
