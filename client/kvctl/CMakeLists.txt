@@ -144,6 +144,7 @@ starling_library(starling_cli
     feed/named_parts.cc
     feed/postponed_keys.cc
     feed/prefix_mirror.cc
+    feed/read_position.cc
     feed/service.cc
     feed/service_report.cc
     feed/upload_guard.cc

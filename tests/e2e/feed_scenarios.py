@@ -3,13 +3,16 @@
 import contextlib
 import json
 import os
+import select
+import socket
 import subprocess
 import time
 
 from feeds import Service, addresses, run_all, strings_in
-from harness import BIN, PATIENCE, check, check_contains, check_equal, cut_off, eventually
+from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, cut_off, eventually
 from resp_client import Connection
 from shards import ShardedCluster, ask, error_of
+from tutorial_scenarios import blocks
 
 RETENTION = "--feed-retention", "1h"
 
@@ -122,6 +125,48 @@ def scenario_bad_cursors(lab):
     check_equal(sorted(a.ok("watch", "--once", "--cursor-file", file).splitlines()),
                 ["reset", 'set "odd key" "\\"\\n\\xff"', "set stays 1", "synced"], "keys after the reset")  # fmt: skip
     check_equal(a.ok("watch", "--once", "--cursor-file", file), "", "changes behind the stored cursor")
+
+
+def scenario_reader_of_a_pipe_crashes(lab):
+    """the cursor file passes the lines that a reader has taken from its pipe or socket, and no others"""
+    node = lab.node("a", *RETENTION)
+    for kind, ends in ("pipe", os.pipe()), ("socket", [end.detach() for end in socket.socketpair()]):
+        cursor = lab.path / f"{kind}.cursor"
+        options = "watch", "--prefix", kind, "--cursor-file", cursor
+        run_all(node, f"SET {kind}:taken 1")
+        with subprocess.Popen([BIN / "kvctl", "-n", addresses(node), *options], stdout=ends[1]) as watch:
+            try:
+                os.close(ends[1])
+                with open(ends[0], "rb", buffering=0) as reader:
+                    check_equal([reader.readline() for _ in range(3)][-1], b"synced\n", "the third line")
+                    eventually(cursor.exists, "the cursor is stored")
+                    run_all(node, *(f"SET {kind}:{number} 1" for number in range(100)))
+                    check(select.select([reader], [], [], PATIENCE)[0], "the changes are not printed")
+                    time.sleep(2.5)  # the cursor is stored once a second
+                check_equal(watch.wait(PATIENCE), 0, "the exit code without a reader")
+            finally:
+                watch.kill()
+        with subprocess.Popen([BIN / "kvctl", "-n", addresses(node), *options, "--once"], stdout=subprocess.PIPE) as once:
+            check(select.select([once.stdout], [], [], PATIENCE)[0], "--once prints nothing")
+            time.sleep(0.3)  # this reader takes no line either
+        check_equal(sorted(node.ok(*options, "--once").splitlines()), sorted(f"set {kind}:{number} 1" for number in range(100)), "lines")
+        check_equal(node.ok(*options, "--once"), "", "lines behind the cursor")
+
+
+def scenario_batches_of_the_guide(lab):
+    """the loop of docs/guide/changes.md repeats the keys of a batch that its program has read and failed to handle"""
+    node = lab.node("a", *RETENTION)
+    (loop,) = (block for block in blocks(ROOT / "docs/guide/changes.md", "sh") if "./handle" in block)
+
+    def run_with(program):
+        (lab.path / "handle").write_text(f"#!/bin/sh\n{program}\n")
+        (lab.path / "handle").chmod(0o755)
+        environment = {"PATH": f"{BIN}:{os.environ['PATH']}", "KVCTL_NODE": addresses(node)}
+        return subprocess.run(["sh", "-c", loop], cwd=lab.path, env=environment, capture_output=True, text=True, timeout=PATIENCE).stdout
+
+    run_all(node, "SET cart:1 a")
+    check_equal(run_with("grep reset && kvctl set cart:2 b"), "reset\nok\n", "one batch succeeds, and the next one fails")
+    check_equal(run_with("grep ."), "set cart:2 b\n", "the failed batch")
 
 
 def scenario_permissions(lab):

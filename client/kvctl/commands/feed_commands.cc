@@ -11,14 +11,17 @@ std::vector<CommandSpec> feed_commands() {
        .summary = "print the keys of a prefix, and then each change",
        .positionals = {},
        .options = {{"--prefix", "TEXT", "only keys that begin so"},
-                   {"--cursor-file", "FILE", "continue behind the changes that were printed last"},
+                   {"--cursor-file", "FILE", "continue behind the lines that were read last"},
                    {"--now", "", "without a cursor: leave out the keys that exist"},
                    {"--once", "", "exit when there are no further changes"}},
        .details = "A line tells what has changed and what it is now: set, del, put, remove, or "
                   "read for a key that you have to read again. All keys stand between reset and "
                   "synced, at first and whenever the cluster no longer knows all changes since "
-                  "the cursor. No changed key is missed, whichever nodes of -n answer; a line may "
-                  "come twice.",
+                  "the cursor. Each changed key is printed, whichever nodes of -n answer; a line "
+                  "may come twice. The cursor passes a line once it has left the pipe, so a "
+                  "program that crashes loses the lines that it has read and not handled. To miss "
+                  "none, run --once with a copy of the cursor file, and keep that copy when the "
+                  "program has succeeded.",
        .examples = "kvctl watch --prefix cart: --cursor-file cart.cursor\n"
                    "kvctl watch --now -o json",
        .run = run_watch,

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <filesystem>
 #include <string>
+#include <system_error>
 #include <vector>
 
 #include <fmt/format.h>
@@ -12,6 +13,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/commands.h"
+#include "client/kvctl/feed/read_position.h"
 #include "client/kvctl/feed/service.h"
 #include "wire/file/atomic_file.h"
 
@@ -74,7 +76,8 @@ std::string change_json(const KeyChange& change) {
   return json + "}";
 }
 
-// A write syncs the disk, so a busy watch stores its cursor only once a second.
+// Stores only a cursor whose lines the reader has taken. A write syncs the disk, so a busy watch
+// stores it only once a second.
 class CursorFile {
  public:
   explicit CursorFile(std::string path) : path_(std::move(path)) {}
@@ -89,18 +92,32 @@ class CursorFile {
     return text ? text->substr(0, text->find_first_of("\r\n")) : text;
   }
 
-  [[nodiscard]] FileResult store(const std::string& cursor, bool is_last) {
-    const auto now = std::chrono::steady_clock::now();
-    if (path_.empty() || cursor == stored_ || (now < next_write_ && !is_last)) {
+  // `cursor` is behind so many further bytes of output. The last call waits for the reader.
+  [[nodiscard]] FileResult store(std::uint64_t bytes, std::string cursor, bool is_last) {
+    if (path_.empty()) {
       return {};
     }
-    stored_ = cursor;
+    position_.note_printed(bytes, std::move(cursor));
+    do {
+      taken_ = position_.take_cursor().value_or(taken_);
+    } while (is_last && position_.has_unread_lines() &&
+             !is_reader_gone(std::chrono::milliseconds(10)));
+    const auto now = std::chrono::steady_clock::now();
+    if (taken_ == stored_ || (now < next_write_ && !is_last) || is_reader_gone()) {
+      return {};
+    }
+    stored_ = taken_;
     next_write_ = now + std::chrono::seconds(1);
-    return write_file_atomically(path_, cursor + "\n", 0644);
+    if (!sync_output()) {
+      return std::unexpected(std::error_code(errno, std::generic_category()));
+    }
+    return write_file_atomically(path_, stored_ + "\n", 0644);
   }
 
  private:
   std::string path_;
+  ReadPosition position_;
+  std::string taken_;
   std::string stored_;
   std::chrono::steady_clock::time_point next_write_;
 };
@@ -151,17 +168,20 @@ int run_watch(Session& session, const Invocation& call) {
       continue;
     }
     outage.ended();
+    std::uint64_t bytes = 0;
     for (const KeyChange& change : *changes) {
-      print_line(globals.json ? change_json(change) : change_line(change));
+      const std::string line = (globals.json ? change_json(change) : change_line(change)) + '\n';
+      print(line);
+      bytes += line.size();
     }
     if (!flush_output()) {
       return errno == EPIPE ? exit_ok : exit_failed;
     }
     const bool is_last = is_once && watch.is_caught_up();
-    if (const auto stored = file.store(watch.cursor(), is_last); !stored) {
+    if (const auto stored = file.store(bytes, watch.cursor(), is_last); !stored) {
       return fail(globals, file_failure("watch", "write", path, stored.error().message()));
     }
-    if (is_last) {
+    if (is_last || is_reader_gone()) {
       return exit_ok;
     }
   }
