@@ -162,11 +162,45 @@ std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Comm
   return refusal_of(user, *find_subcommand(*find_command(words[0]), words[1]), words);
 }
 
+// True for a user with a rule such as `+select|3`.
+bool is_limited_to_databases(const User& user) {
+  constexpr int redis_databases = 16;
+  const CommandInfo& select = *find_command("select");
+  const auto may_select = [&](std::string_view db) {
+    return user.check(select, std::array{select.name, db}).denial == Denial::none;
+  };
+  bool has_rule = false;
+  for (int db = 0; db < redis_databases && !has_rule; ++db) {
+    has_rule = may_select(std::to_string(db));
+  }
+  return has_rule && !may_select("");
+}
+
+// A native command names its database without SELECT. `begin_restore` changes which nodes the whole
+// cluster admits.
+std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::Command& command) {
+  const bool is_of_cluster = command.code == CommandCode::begin_restore;
+  if ((command.db == 0 && !is_of_cluster) || !is_limited_to_databases(user)) {
+    return std::nullopt;
+  }
+  const std::string db = std::to_string(command.db);
+  const std::array<std::string_view, 2> words{"select", db};
+  if (!is_of_cluster && user.check(*find_command(words[0]), words).denial == Denial::none) {
+    return std::nullopt;
+  }
+  const std::string what = is_of_cluster ? "restore a backup" : "use the database " + db;
+  return NativeRefusal{no_permission(user, what + ": a rule +select|N limits it to some databases"),
+                       "command", "select"};
+}
+
 }  // namespace
 
 std::optional<NativeRefusal> native_refusal(const User& user, const wire::Request& request) {
   for (const wire::Command& command : request.commands) {
     if (auto refused = refusal_of_users(user, command)) {
+      return refused;
+    }
+    if (auto refused = refusal_of_database(user, command)) {
       return refused;
     }
     const NeededPermission needed = permission_for(command.code);

@@ -120,18 +120,21 @@ class Reader:
 # ---------------------------------------------------------------- messages
 
 
-def client_hello(protocol=1, name="e2e"):
+def client_hello(protocol=1, name="e2e", login=None):
     builder = Builder()
     data, pointers = builder.struct(0, 1, 1)
     builder.put("H", data, 0)
-    hello, texts = builder.struct(pointers, 1, 1)
+    hello, texts = builder.struct(pointers, 1, 3 if login else 1)
     builder.put("I", hello, protocol)
     builder.text(texts, name)
+    if login:
+        builder.text(texts + 1, login[0])
+        builder.data(texts + 2, login[1].encode())
     return builder.body()
 
 
-def request(request_id, commands, op_id=None, token=b"", deadline_ms=0, trace=None):
-    """commands: (verb, key, args, number); trace: (traceparent, baggage)"""
+def request(request_id, commands, op_id=None, token=b"", deadline_ms=0, trace=None, db=0):
+    """commands: (verb or code, key, args, number); trace: (traceparent, baggage)"""
     builder = Builder()
     data, pointers = builder.struct(0, 1, 1)
     builder.put("H", data, 2)
@@ -151,7 +154,8 @@ def request(request_id, commands, op_id=None, token=b"", deadline_ms=0, trace=No
     first = builder.structs(parts + 2, len(commands), 2, 2)
     for i, (verb, key, args, number) in enumerate(commands):
         at = first + 4 * i
-        builder.put("H", 8 * at, CODES[verb])
+        builder.put("H", 8 * at, verb if isinstance(verb, int) else CODES[verb])
+        builder.put("B", 8 * at + 2, db)
         builder.put("q", 8 * at + 8, number)
         builder.data(at + 2, key)
         if args:
@@ -198,10 +202,10 @@ class Answer:
 class Connection:
     """One connection with one request at a time. Raises OSError if it breaks, NodeError if the node refuses a command."""
 
-    def __init__(self, address, timeout=30):
+    def __init__(self, address, timeout=30, login=None):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout)
-        self.socket.sendall(frame(client_hello()))
+        self.socket.sendall(frame(client_hello(login=login)))
         self.last_id = 0
         self.receive()
 
