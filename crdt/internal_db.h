@@ -32,7 +32,8 @@ inline constexpr std::string_view shard_key = "starling.shard";
 // edge, so that its permissions cover it: "shop17:starling.mirror:0" for database 0.
 inline constexpr std::string_view upload_count_infix = "starling.mirror:";
 [[nodiscard]] constexpr bool is_upload_count(std::uint8_t db, std::string_view key) {
-  return db == internal_db && key.contains(upload_count_infix);
+  const std::string_view name = key.substr(0, key.find_last_not_of("0123456789") + 1);
+  return db == internal_db && name.ends_with(upload_count_infix);
 }
 
 // A program that knows only disk format 1 would take these for ordinary hashes.

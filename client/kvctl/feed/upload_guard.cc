@@ -18,11 +18,11 @@ std::string upload_count_key(const MirrorPlan& plan) {
 
 Result<std::optional<std::uint64_t>> UploadGuard::uploads_at_hub() {
   const auto text = hub_.client().string(upload_count_key(plan_), internal_db).get();
-  if (!text && text.error().code != ErrorCode::refused) {
+  if (!text) {
     return std::unexpected(text.error());
   }
-  return text && *text ? std::optional<std::uint64_t>(std::strtoull((*text)->c_str(), nullptr, 10))
-                       : std::nullopt;
+  return *text ? std::optional<std::uint64_t>(std::strtoull((*text)->c_str(), nullptr, 10))
+               : std::nullopt;
 }
 
 Result<bool> UploadGuard::edge_evicts() {
@@ -92,8 +92,7 @@ Result<void> UploadGuard::before_upload() {
 
 Result<void> UploadGuard::end_round() {
   const auto written = count_written_.valid() ? count_written_.get() : Result<Reply>();
-  return written || written.error().code == ErrorCode::refused ? Result<void>()
-                                                               : std::unexpected(written.error());
+  return written ? Result<void>() : std::unexpected(written.error());
 }
 
 }  // namespace starling::cli

@@ -180,7 +180,10 @@ bool is_limited_to_databases(const User& user) {
 // cluster admits.
 std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::Command& command) {
   const bool is_of_cluster = command.code == CommandCode::begin_restore;
-  if ((command.db == 0 && !is_of_cluster) || !is_limited_to_databases(user)) {
+  const bool is_of_mirror =
+      (command.code == CommandCode::get || command.code == CommandCode::set) &&
+      is_upload_count(command.db, command.key);
+  if ((command.db == 0 && !is_of_cluster) || is_of_mirror || !is_limited_to_databases(user)) {
     return std::nullopt;
   }
   const std::string db = std::to_string(command.db);
