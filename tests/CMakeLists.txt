@@ -339,6 +339,8 @@ add_test(NAME e2e_redis_clients COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
 add_test(NAME e2e_shard_transfers COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run shard_transfer_scenarios)
 add_test(NAME e2e_large_values COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 5 large_value_scenarios)  # they mostly wait
 add_test(NAME e2e_feed COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run feed_scenarios edge_scenarios mqtt_scenarios)
+add_test(NAME e2e_mirror COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # they mostly wait for slow links
+  mirror_link_scenarios mirror_recovery_scenarios)
 add_test(NAME e2e_edge_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run edge_report_scenarios edge_user_scenarios)
 add_test(NAME e2e_failover COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run failover_scenarios sentinel_scenarios helm_scenarios)
 add_test(NAME e2e_fitness COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # they mostly wait for timeouts

@@ -67,14 +67,7 @@ class ReportReceiver {
   ReportReceiver(Options options, const std::string& endpoint)
       : client_(only_for(std::move(options), endpoint)) {}
 
-  // The `redis` opcode takes only commands with keys, so this is a pipeline of one command.
-  void send(const RedisCommand& words) {
-    std::string bytes = fmt::format("*{}\r\n", words.size());
-    for (const std::string& word : words) {
-      bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
-    }
-    reply_ = client_.start({{CommandCode::pipeline, 0, {}, {std::move(bytes)}, 1}});
-  }
+  void send(const RedisCommand& words) { reply_ = client_.start({keyless_command(words)}); }
 
   // True if the last report has been answered or has failed by this time.
   [[nodiscard]] bool wait_until(ReportClock::time_point time) const {

@@ -1,0 +1,261 @@
+"""kvctl mirror loses and revives nothing, whichever side was restored, replaced or emptied, and whatever it advises."""
+
+import re
+import shutil
+
+from feeds import Service, addresses, run_all
+from harness import check, check_contains, check_equal, cut_off, eventually
+from shards import ShardedCluster, ask
+
+RETENTION = "--feed-retention", "1h"
+EMPTY = {}
+OLD = {"same": b"1", "changed": b"old", "deleted": b"old", "set": [b"ann", b"bob"]}
+NEW = {"same": b"1", "changed": b"new", "added": b"new", "set": [b"ann"]}
+# The keys that a side has after each accident.
+ACCIDENTS = {"intact": NEW, "restored": OLD, "older disk": OLD, "new disk": EMPTY, "flushed": EMPTY}
+FLAGS = {"plain": (), "adopt": ("--adopt",), "overwrite": ("--overwrite",), "both": ("--adopt", "--overwrite")}
+
+
+def keys_of(node, prefix):
+    names = [key.decode().removeprefix(prefix) for key in ask(node, "KEYS", f"{prefix}*")]
+    return {name: sorted(ask(node, "SMEMBERS", prefix + name)) if name == "set" else ask(node, "GET", prefix + name) for name in names}
+
+
+def write_old(node, prefix):
+    run_all(node, f"MSET {prefix}same 1 {prefix}changed old {prefix}deleted old", f"SADD {prefix}set ann bob")
+
+
+def write_new(node, prefix):
+    run_all(node, f"MSET {prefix}changed new {prefix}added new", f"DEL {prefix}deleted", f"SREM {prefix}set bob")
+
+
+def once(edge, hub, *options):
+    return edge.kvctl("mirror", "--hub", addresses(hub), "--once", *options)
+
+
+def save(node):
+    node.ok("backup", f"{node.data}.backup")
+    node.stop()
+    shutil.copytree(node.data, f"{node.data}.copy")
+    node.start()
+
+
+def suffer(node, accident):
+    if accident == "flushed":
+        run_all(node, "FLUSHALL")
+    elif accident != "intact":
+        node.kill()
+        shutil.rmtree(node.data)
+        if accident == "older disk":
+            shutil.copytree(f"{node.data}.copy", node.data)
+        node.start()
+        if accident == "restored":
+            node.ok("restore", f"{node.data}.backup")
+
+
+def follow_advice(edge, hub, direction, prefix, advice):
+    """Does literally what the refusal offers first."""
+    if "--adopt downloads" in advice:
+        return once(edge, hub, f"--{direction}", prefix, "--adopt")
+    (named,) = re.findall(rf"once with --overwrite and only (--\w+) '{prefix}'", advice)
+    done = once(edge, hub, "--overwrite", named, prefix)
+    return once(edge, hub, "--overwrite", "--up", prefix) if "then the same with --up" in advice else done
+
+
+def expected_keys(direction, flags, of_edge, of_hub):
+    """The hub is the truth of --down. For --up the newer side stays, unless the operator overwrites it."""
+    if direction == "down":
+        return of_hub
+    return of_edge if flags == "overwrite" else max(of_edge, of_hub, key=[EMPTY, OLD, NEW].index)
+
+
+def check_accidents(lab, at_edge, at_hub):
+    name = f"{at_edge}-{at_hub}".replace(" ", "-")
+    hub, edge = lab.node(f"hub-{name}", *RETENTION), lab.node(f"edge-{name}", *RETENTION)
+    cases = [(direction, flags, f"{direction}-{flags}:") for direction in ("up", "down") for flags in FLAGS]
+    everything = [word for way in ("up", "down") for word in (f"--{way}", ",".join(case[2] for case in cases if case[0] == way))]
+    for write in write_old, write_new:
+        for direction, _, prefix in cases:
+            write(edge if direction == "up" else hub, prefix)
+        check_equal(once(edge, hub, *everything).returncode, 0, "exit code before the accidents")
+        if write is write_old:
+            save(hub)
+            save(edge)
+    suffer(hub, at_hub)
+    suffer(edge, at_edge)
+    before = ACCIDENTS[at_edge], ACCIDENTS[at_hub]
+    for direction, flags, prefix in cases:
+        case = f"edge {at_edge}, hub {at_hub}, --{direction} with {FLAGS[flags]}"
+        done = once(edge, hub, f"--{direction}", prefix, *FLAGS[flags])
+        if done.returncode == 7:
+            check("--overwrite" not in FLAGS[flags] and (at_edge, at_hub) != ("intact", "intact"), f"{case}: {done.stderr}")
+            check_equal((keys_of(edge, prefix), keys_of(hub, prefix)), before, f"{case}: the keys after a refusal")
+            done = follow_advice(edge, hub, direction, prefix, done.stderr)
+        elif direction == "down" and "--overwrite" not in FLAGS[flags] and at_hub in ("restored", "new disk"):
+            check_equal(before[0], EMPTY, f"{case}: the keys that the edge has lost without a refusal")
+        check_equal(done.returncode, 0, f"{case}: exit code after {done.stderr}")
+        wanted = expected_keys(direction, flags, *before)
+        check_equal((keys_of(edge, prefix), keys_of(hub, prefix)), (wanted, wanted), f"{case}: the keys after {done.stderr}")
+    for node in hub, edge:
+        node.kill()
+
+
+def accident_scenario(at_edge):
+    def scenario(lab):
+        for at_hub in ACCIDENTS:
+            check_accidents(lab, at_edge, at_hub)
+
+    scenario.__doc__ = f"edge {at_edge}, with each accident of the hub, both directions and all flags: the newer keys stay"
+    scenario.__name__ = f"scenario_edge_{at_edge.replace(' ', '_')}"
+    return scenario
+
+
+globals().update({scenario.__name__: scenario for scenario in map(accident_scenario, ACCIDENTS)})
+
+
+def mirrored_pair(lab, *hub_flags):
+    """The edge has a backup of OLD, and both sides have NEW."""
+    hub, edge = lab.node("hub", *(hub_flags or RETENTION)), lab.node("edge", *RETENTION)
+    for write in write_old, write_new:
+        write(edge, "shop:")
+        check_equal(once(edge, hub, "--up", "shop:").returncode, 0, "exit code of an upload")
+        if write is write_old:
+            save(edge)
+    return hub, edge
+
+
+def scenario_writes_after_a_restore_are_kept(lab):
+    """an edge that works on after its restore keeps its new keys, and a value that a later upload replaces stays under another name"""
+    hub, edge = mirrored_pair(lab)
+    suffer(edge, "restored")
+    run_all(edge, "MSET shop:changed newest shop:own 1", "SADD shop:set cy")
+    done = once(edge, hub, "--up", "shop:", "--adopt")
+    for node in hub, edge:
+        check_equal(keys_of(node, "shop:"), {**NEW, "own": b"1", "set": [b"ann", b"cy"]}, f"the keys of {node.name}")
+    (kept,) = re.findall(r"with the prefix (\S+)", done.stderr)
+    check_equal(ask(edge, "GET", f"{kept}shop:changed"), b"newest", "the replaced value")
+    check(ask(edge, "TTL", f"{kept}shop:changed") > 0, "the replaced value stays for ever")
+
+
+def scenario_backup_with_unsent_changes(lab):
+    """a backup that is newer than the last upload needs no flag, and its deletes hold"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    write_old(edge, "shop:")
+    once(edge, hub, "--up", "shop:")
+    write_new(edge, "shop:")
+    save(edge)
+    suffer(edge, "restored")
+    check_equal((once(edge, hub, "--up", "shop:").returncode, keys_of(hub, "shop:")), (0, NEW), "exit code, and the keys of the hub")
+
+
+def scenario_restore_beyond_the_retention(lab):
+    """if the hub no longer knows the later uploads, --adopt refuses, and its advice keeps them"""
+    hub, edge = mirrored_pair(lab, "--log-budget", "1", "--checkpoint-bytes", "4096")
+    cursor = ask(hub, "CRDT.CHANGES", "NOW")[0]
+    eventually(lambda: run_all(hub, ("SET", "filler", "x" * 5000)) and ask(hub, "CRDT.CHANGES", cursor)[0] == b"-", "the log is cut", step=0.2)
+    suffer(edge, "older disk")
+    refused = once(edge, hub, "--up", "shop:", "--adopt")
+    check_equal((refused.returncode, keys_of(hub, "shop:")), (7, NEW), "exit code, and the keys of the hub")
+    follow_advice(edge, hub, "up", "shop:", refused.stderr)
+    check_equal((keys_of(edge, "shop:"), keys_of(hub, "shop:")), (NEW, NEW), "the keys after the advice")
+
+
+def scenario_older_disk_under_a_running_mirror_with_shards(lab):
+    """a mirror that runs notices that its edge went back in time, also if the hub has shards"""
+    cluster, edge = ShardedCluster(lab, shards=2, flags=RETENTION), lab.node("edge", *RETENTION)
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(cluster.nodes[0]), "--up", "shop:", "--adopt") as mirror:
+        write_old(edge, "shop:")
+        eventually(lambda: cluster.ask("SCARD", "shop:set") == 2, "the first upload")
+        save(edge)
+        write_new(edge, "shop:")
+        eventually(lambda: cluster.ask("SCARD", "shop:set") == 1 and not cluster.ask("EXISTS", "shop:deleted"), "the second upload")
+        eventually(lambda: cluster.ask("GET", "shop:added") and cluster.ask("GET", "shop:changed") == b"new", "its strings")
+        suffer(edge, "older disk")
+        mirror.await_note("downloading its later uploads")
+        eventually(lambda: keys_of(edge, "shop:") == NEW, "the edge has the later keys")
+
+
+def scenario_interrupted_adoption(lab):
+    """--overwrite is refused until an adoption has ended, and takes only one direction"""
+    hub, edge = lab.node("hub"), lab.node("edge", "--max-value", "64K")
+    run_all(hub, "SET shop:small 1", ("SET", "shop:large", "x" * 100_000))
+    check_contains(once(edge, hub, "--up", "shop:", "--adopt").stderr, "cannot adopt shop:large", "a key beyond the limit")
+    refused = once(edge, hub, "--up", "shop:", "--overwrite")
+    check_equal((refused.returncode, ask(hub, "DBSIZE")), (7, 2), f"exit code, and the keys of the hub, after {refused.stderr}")
+    both = once(edge, hub, "--up", "shop:", "--down", "catalog:", "--overwrite")
+    check_equal((both.returncode, "one direction" in both.stderr), (2, True), "--overwrite with both directions")
+
+
+def scenario_two_hubs(lab):
+    """the mirror to a second hub needs a name, and then neither revives a key at the other"""
+    edge, main, spare = (lab.node(name, *RETENTION) for name in ("edge", "main", "spare"))
+    run_all(edge, "SET shop:voucher valid")
+    to_hub = "-n", addresses(edge), "mirror", "--adopt", "--up", "shop:", "--hub"
+    with Service(lab, *to_hub, addresses(main)) as first:
+        first.await_note("all keys are compared")
+        check_contains(edge.fails(7, *to_hub[2:], addresses(spare)), "--hub-name", "a second mirror without a name")
+        with Service(lab, *to_hub, addresses(spare), "--hub-name", "spare"):
+            eventually(lambda: ask(spare, "EXISTS", "shop:voucher"), "the second hub has the key")
+            spare.kill()
+            run_all(edge, "DEL shop:voucher")
+            eventually(lambda: not ask(main, "EXISTS", "shop:voucher"), "the first hub gets the delete")
+            spare.start()
+            eventually(lambda: not ask(spare, "EXISTS", "shop:voucher"), "the second hub gets the delete")
+    check_equal([ask(node, "EXISTS", "shop:voucher") for node in (edge, main)], [0, 0], "the key at the edge and the first hub")
+
+
+def scenario_eviction_at_the_edge(lab):
+    """keys that an edge evicts are never deleted at the hub, even after its eviction has ended again"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    run_all(edge, *(("SET", f"shop:{number}", "x" * 1000, "EX", 86400) for number in range(2000)))
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(hub), "--up", "shop:") as mirror:
+        mirror.await_note("all keys are compared")
+        run_all(edge, "CONFIG SET maxmemory-policy volatile-lru maxmemory 1mb")
+        check_equal(mirror.exit_code(), 7, "exit code")
+    edge.restart()
+    check(len(ask(edge, "KEYS", "shop:*")) < 2000, "the edge has evicted nothing")
+    check_contains(once(edge, hub, "--up", "shop:").stderr, "--adopt", "the advice after a restart without eviction")
+    check_equal(once(edge, hub, "--up", "shop:", "--adopt").returncode, 0, "exit code of the adoption")
+    check_equal([len(ask(node, "KEYS", "shop:*")) for node in (hub, edge)], [2000, 2000], "the keys of both")
+
+
+def scenario_dead_hub_node(lab):
+    """uploads go on when a node of the hub dies with writes that only it had"""
+    (a, b, c), edge = lab.cluster("a", "b", "c", flags=RETENTION), lab.node("edge", *RETENTION)
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(a, b, c), "--up", "shop:") as mirror:
+        mirror.await_note("all keys are compared")
+        a.ok("partition")
+        for key in "first", "second":
+            run_all(edge, f"SET shop:{key} 1")
+            eventually(lambda: ask(a, "GET", f"shop:{key}"), "the node that is cut off gets the upload")
+        a.kill()
+        run_all(edge, "SET shop:third 1")
+        eventually(lambda: ask(b, "EXISTS", "shop:first", "shop:second", "shop:third") == 3, "another node gets all uploads")
+
+
+def scenario_consumer_groups_stay(lab):
+    """a group of the hub stays before the edge has the stream, and after it has deleted it"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    run_all(hub, "XGROUP CREATE shop:requests workers 0 MKSTREAM")
+    for change, entries in ("PING", 0), ("XADD shop:requests 1-1 pay 10", 1), ("DEL shop:requests", 0), ("XADD shop:requests 2-1 pay 5", 1):
+        run_all(edge, change)
+        check_equal(once(edge, hub, "--up", "shop:").returncode, 0, f"exit code after {change}")
+        read = ask(hub, "XREADGROUP", "GROUP", "workers", "w", "STREAMS", "shop:requests", ">")
+        check_equal((ask(hub, "XLEN", "shop:requests"), len(read[0][1]) if read else 0), (entries, entries), f"entries after {change}")
+
+
+def scenario_concurrent_values(lab):
+    """a register keeps all of its values, and a hash that a late PERSIST brings back arrives whole"""
+    (a, b), edge = lab.cluster("a", "b", flags=RETENTION), lab.node("edge", *RETENTION)
+    run_all(a, "HSET catalog:h old 1", "PEXPIRE catalog:h 3000")
+    a.wait_converged()
+    with cut_off(b):
+        run_all(b, "HSET catalog:h new 1", "PERSIST catalog:h")
+        for node in a, b:
+            node.ok("mv", "catalog:text", node.name)
+        eventually(lambda: not ask(a, "EXISTS", "catalog:h"), "the hash expires at one node")
+        once(edge, a, "--down", "catalog:")
+    a.wait_converged()
+    check_equal(once(edge, a, "--down", "catalog:").returncode, 0, "exit code")
+    check_equal(sorted(edge.ok("mv", "catalog:text").split()), ["a", "b"], "the values of the register")
+    check_equal(sorted(ask(edge, "HKEYS", "catalog:h")), [b"new", b"old"], "the fields of the hash")
