@@ -298,7 +298,7 @@ add_test(NAME check_messages_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/check
 add_test(NAME check_semantics_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/check_semantics.py --self-test)
 set_tests_properties(check_borders_self_test check_rules_self_test check_links_self_test check_messages_self_test check_semantics_self_test PROPERTIES LABELS tools)
 starling_test_target(check_borders_self_test check_rules_self_test check_links_self_test check_messages_self_test check_semantics_self_test)
-# Checks that the tables of docs/internals/simulation.md match the sources.
+# Checks that the table of docs/internals/simulation.md matches the sources, and that every mutant is hunted.
 add_test(NAME simulation_tables COMMAND ${PROJECT_SOURCE_DIR}/tools/simulation_tables.py --check)
 add_test(NAME simulation_tables_self_test COMMAND ${PROJECT_SOURCE_DIR}/tools/simulation_tables.py --self-test)
 add_test(NAME metrics_table COMMAND ${PROJECT_SOURCE_DIR}/tools/metrics_table.py --check)
