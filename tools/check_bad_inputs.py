@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""docs/internals/bad-inputs.md has every row of our list of bad inputs, and every test that it names exists."""
+"""tests/bad-inputs.md has every row of our list of bad inputs, and every test that it names exists."""
 
 import pathlib
 import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
-PAGE = ROOT / "docs/internals/bad-inputs.md"
+PAGE = ROOT / "tests/bad-inputs.md"
 # The list has gaps where rows were joined.
 MISSING = {4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48, 52, 56, 60, 64, 68, 72, 76, 80, 84, 88, 92, 96, 100, 104, 108, 112}
 MISSING |= {116, 120, 124, 128, 132, 136, 140, 144, 148}

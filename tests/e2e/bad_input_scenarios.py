@@ -1,4 +1,4 @@
-"""Every row of docs/internals/bad-inputs.md through a socket of a real cluster, under the promises that all rows share.
+"""Every row of tests/bad-inputs.md through a socket of a real cluster, under the promises that all rows share.
 
 tests/server/resp/bad_inputs_test.cc checks the exact replies. These scenarios check the rest: the process lives, other clients
 get their answers in time, no file descriptor or memory leaks, the stored data does not change, peers still agree, each

@@ -1,4 +1,4 @@
-"""Bad clients at the RESP port. The rows in the names are those of docs/internals/bad-inputs.md."""
+"""Bad clients at the RESP port. The rows in the names are those of tests/bad-inputs.md."""
 
 import contextlib
 import random

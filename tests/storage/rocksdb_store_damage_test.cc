@@ -1,4 +1,4 @@
-// The store on disk after damage (R5.4, section I of docs/internals/bad-inputs.md).
+// The store on disk after damage (R5.4, section I of tests/bad-inputs.md).
 #include <algorithm>
 #include <random>
 

@@ -1,4 +1,4 @@
-// Bytes that no correct node sends (docs/internals/bad-inputs.md, E). A decoder may refuse them or
+// Bytes that no correct node sends (tests/bad-inputs.md, E). A decoder may refuse them or
 // decode a message. It must not crash, throw, read outside the input, or take much time or memory.
 #include <cstring>
 #include <initializer_list>

@@ -1,5 +1,5 @@
 // The RESP door with bad clients: other protocols, broken requests, silence. Rows are those of
-// docs/internals/bad-inputs.md.
+// tests/bad-inputs.md.
 #include "server/net/resp_listener.h"
 
 #include <doctest/doctest.h>

@@ -1,4 +1,4 @@
-// The rows of docs/internals/bad-inputs.md at the RESP listener: the reply to each bad input, and
+// The rows of tests/bad-inputs.md at the RESP listener: the reply to each bad input, and
 // that it changes no data and disturbs no other client.
 #include "tests/server/resp/test_server.h"
 
