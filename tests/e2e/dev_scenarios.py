@@ -1,10 +1,12 @@
-"""`./dev` on projects that build in a moment."""
+"""`./dev` on projects that build in a moment, and the workflows that call it."""
 
 import os
+import re
 import shutil
 import subprocess
 
 from harness import BIN, ROOT, check, check_contains, check_equal, need_program
+from servers import current_server
 
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(quick LANGUAGES NONE)
@@ -131,3 +133,26 @@ def scenario_missing_libraries(lab):
     check_equal(done.returncode, 1, "the exit code of CMake")
     for part in ("RocksDB 7.8 or later: no header", "zstd 1.5 or later", f"mimalloc 2.0.9 or later: {header} is too old"):
         check_contains(done.stderr, part, "CMake")
+
+
+WORKFLOWS = sorted((ROOT / ".github/workflows").glob("*.yml"))
+
+
+def scenario_workflows_pass_actionlint(lab):
+    """actionlint finds no mistake in the workflow files"""
+    done = subprocess.run([current_server("actionlint-1.7"), *WORKFLOWS], cwd=ROOT, capture_output=True, text=True, timeout=120)
+    check_equal((done.returncode, done.stdout + done.stderr), (0, ""), "the findings of actionlint")
+
+
+def scenario_workflows_call_only_dev(lab):
+    """the workflows run only `.ci/run` and commands that `./dev` has, so every check can be repeated without GitHub"""
+    text = "".join(path.read_text() for path in WORKFLOWS)
+    commands = set(re.findall(r"^ *(?:(?:- )?run: |command: |- (?=\.))(.+)$", text, re.MULTILINE))
+    commands -= {"${{ inputs.command }}", "${{ matrix.command }}"}
+    check_contains(commands, ".ci/run", "the commands of the workflows")
+    usage = subprocess.run([ROOT / "dev", "help"], capture_output=True, text=True, check=True).stdout
+    for command in commands - {".ci/run"}:
+        program, *words = command.split()
+        check_equal(program, "./dev", f"the program of '{command}'")
+        lines = "".join(re.findall(rf"^  {re.escape(words[0])}\b.*", usage, re.MULTILINE))
+        check(all(word in lines for word in words), f"`./dev help` does not list '{command}'")

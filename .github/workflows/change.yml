@@ -1,0 +1,16 @@
+# The checks that every change must pass.
+name: change
+on:
+  push:
+    branches: [main]
+  pull_request:
+permissions:
+  contents: read
+concurrency:
+  group: change-${{ github.event.pull_request.number || github.sha }}
+  cancel-in-progress: true
+jobs:
+  ci:
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: .ci/run
