@@ -10,7 +10,7 @@ from resp_client import is_nil
 from resp_scenarios import speaks
 
 JOBS = 10_000
-MOST_TWICE = JOBS / 20  # some in ten thousand, unless the machine lets a node stand still for 40 ms
+MOST_TWICE = JOBS / 100
 
 
 def _work(node, done, pause=0.0):
@@ -48,8 +48,7 @@ def scenario_queue_on_three_nodes(lab):
     check_equal(len(times), JOBS, "jobs that were done")
     twice = sum(times.values()) - JOBS
     again = sorted(int(job) for job, count in times.items() if count > 1)
-    # Usually about one in a thousand; more if the nodes share a busy processor.
-    check_in_time(twice < MOST_TWICE, f"{twice} of {JOBS} jobs were done twice: {again}")
+    check(twice < MOST_TWICE, f"{twice} of {JOBS} jobs were done twice: {again}")
     return ", ".join(f"{name} did {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -86,7 +85,7 @@ def scenario_consumer_group_on_three_nodes(lab):
         eventually(all_have_ended, "each consumer gets an entry that tells it to stop")
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     twice = sum(times.values()) - JOBS
-    check_in_time(twice < MOST_TWICE, f"{twice} of {JOBS} entries were delivered twice")
+    check(twice < MOST_TWICE, f"{twice} of {JOBS} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -119,7 +118,7 @@ def scenario_consumer_group_with_a_backlog(lab):
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     check_equal(len(times), backlog, "entries that were delivered")
     twice = sum(times.values()) - backlog
-    check_in_time(twice < backlog / 50, f"{twice} of {backlog} entries were delivered twice")
+    check(twice < backlog / 100, f"{twice} of {backlog} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
