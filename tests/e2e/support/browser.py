@@ -132,12 +132,18 @@ class Browser:
     def fits_window(self):
         return self.run("return document.documentElement.scrollWidth <= innerWidth")
 
+    def save_screenshot(self, path, last=None):
+        """Of the whole page, or down to the end of the element `last`."""
+        size = self._devtools("Page.getLayoutMetrics")["cssContentSize"]
+        if last:
+            size["height"] = self.run("return document.querySelector(arguments[0]).getBoundingClientRect().bottom + scrollY + 12", last)
+        shot = self._devtools("Page.captureScreenshot", captureBeyondViewport=True, clip={**size, "scale": 1})
+        path.write_bytes(base64.b64decode(shot["data"]))
+
     def keep(self, name):
         """With STARLING_PICTURES=DIR, saves a screenshot there."""
         if "STARLING_PICTURES" in os.environ:
-            size = self._devtools("Page.getLayoutMetrics")["cssContentSize"]
-            shot = self._devtools("Page.captureScreenshot", captureBeyondViewport=True, clip={**size, "scale": 1})
-            (pathlib.Path(os.environ["STARLING_PICTURES"]) / f"{name}.png").write_bytes(base64.b64decode(shot["data"]))
+            self.save_screenshot(pathlib.Path(os.environ["STARLING_PICTURES"]) / f"{name}.png")
 
     def complaints(self):
         """Errors and warnings of the page's console."""
