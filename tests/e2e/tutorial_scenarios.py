@@ -9,6 +9,7 @@ import textwrap
 from harness import BIN, PIPE_PATIENCE, ROOT, TooLate, check, check_contains, check_equal, need_program, need_redis_py
 from semantics_scenarios import converge
 
+README = ROOT / "README.md"
 QUICKSTART = ROOT / "docs/guide/quickstart.md"
 TUTORIAL = ROOT / "docs/guide/tutorial.md"
 PATTERNS = ROOT / "docs/guide/patterns.md"
@@ -124,6 +125,15 @@ def scenario_the_quickstart_is_true(lab):
     starts = [command for command, _ in typed if starts_a_node(command)]
     count = play(lab, starts, [(command, shown) for command, shown in typed if not starts_a_node(command)])
     check(count > 5, f"only {count} commands in {QUICKSTART}")
+    return f"{count} commands"
+
+
+def scenario_the_readme_is_true(lab):
+    """the session in the README prints the output that stands there, at the nodes of the quickstart"""
+    need_program("redis-cli", "redis-tools")
+    starts = [command for command, _ in commands_and_outputs(QUICKSTART) if starts_a_node(command)]
+    count = play(lab, starts, commands_and_outputs(README))
+    check(count > 3, f"only {count} commands in {README}")
     return f"{count} commands"
 
 
