@@ -46,9 +46,7 @@ class Machines:
             else:
                 if " split " in command:
                     await_links(*self.nodes.values())
-                output = manual.run(self.nodes["a"], command, self.names()).splitlines()
-                for line in lines:
-                    check_contains(output, manual.with_names(line, self.names()), command)
+                manual.run_and_compare(self.nodes["a"], command, lines, self.names())
         return self.nodes.values()
 
     def start_cluster(self):

@@ -146,13 +146,13 @@ def scenario_lost_majority(lab):
     b.kill()
     c.ok("heal")
     accept, salvage = manual.transcript(section("A majority of the voters is lost"))
-    check_contains(manual.run(c, accept[0]).splitlines(), *accept[1], accept[0])
+    manual.run_and_compare(c, *accept)
     check_equal(Client(c).pipeline("INCR lock:id", "SET lock:report other NX"), [2, None], "the strong keys of c")
 
     a.launch()
     eventually(lambda: a.is_live() and "salvage" in a.http("/readyz")[1], "a is refused")
     said = eventually(lambda: (done := manual.attempt(a, salvage[0], {"OLD-VOTER": a.doors["client"]})).returncode == 0 and done, "salvage")
-    check_contains(said.stderr.splitlines(), *salvage[1], salvage[0])
+    manual.check_output(said, salvage[1], salvage[0])
     check_equal(Client(c).pipeline("GET plain", "GET lock:id"), [b"kept", b"2"], "the keys after the salvage")
     for node in a, b:
         empty_and_join(node, c)

@@ -44,8 +44,30 @@ def transcript(text):
     return [(command, output.splitlines()) for command, output in found]
 
 
+def without_variable_parts(line):
+    """Replaces what differs in each run: durations, sizes, addresses, the leader, and the order of converged members."""
+    line = re.sub(r"^(converged after .*: )(.*)", lambda found: found[1] + ", ".join(sorted(found[2].split(", "))), line)
+    line = re.sub(r"^leader  \w+, term \d+", "leader  NAME", line)
+    return re.sub(r"[\d.]+(?= (ms|bytes)\b)|^[\d.]+:\d+(?= has taken)", "N", line)
+
+
+def check_output(done, lines, command, names=None):
+    """An example shows the whole output or none of it. It may leave out notes, which begin with `kvctl:` and depend on timing."""
+    lines = [with_names(line, names) for line in lines]
+    notes = [line for line in lines if line.startswith("kvctl:")]
+    for note in notes:
+        check_contains(done.stderr.splitlines(), note, command)
+    if shown := [without_variable_parts(line) for line in lines if line not in notes]:
+        printed = [line for line in (done.stdout + done.stderr).splitlines() if not line.startswith("kvctl:")]
+        check_equal([without_variable_parts(line) for line in printed], shown, command)
+
+
+def run_and_compare(node, command, lines, names=None):
+    done = attempt(node, command, names)
+    check_equal(done.returncode, 0, f"{command}: {done.stderr}")
+    check_output(done, lines, command, names)
+
+
 def replay(node, text, names=None):
     for command, lines in transcript(text):
-        output = run(node, command, names).splitlines()
-        for line in lines:
-            check_contains(output, with_names(line, names), command)
+        run_and_compare(node, command, lines, names)
