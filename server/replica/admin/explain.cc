@@ -190,7 +190,7 @@ void Explainer::register_sentences(const std::string& what, const DottedCell& ce
   for (const Sibling& sibling : cell.siblings()) {
     if (&sibling != winner) {
       out.push_back("At the same time, " + shown(sibling.bytes) + " was " + written(sibling) +
-                    "; neither had seen the other, and the later clock is read.");
+                    "; neither had seen the other, and the write with the later timestamp wins.");
     }
   }
 }
@@ -270,10 +270,10 @@ void Explainer::score_sentences(const std::string& what, const DottedCell& cell,
       const ScoreRule rule = decode_score(won->bytes).rule;
       const bool alike = rule != ScoreRule::plain && decode_score(sibling.bytes).rule == rule;
       out.push_back("At the same time, " + set(sibling) + "; neither had seen the other, and the " +
-                    (!alike                      ? "later clock"
+                    (!alike                      ? "write with the later timestamp"
                      : rule == ScoreRule::raised ? "greater score"
                                                  : "smaller score") +
-                    " is read.");
+                    " wins.");
     }
   }
 }

@@ -77,7 +77,7 @@ void Explainer::json_value_sentences(json::Reader& reader, const json::Node& nod
   for (const Sibling& sibling : values.siblings()) {
     if (&sibling != winner) {
       out.push_back("At the same time, " + text_of(sibling) + " was written " + by(sibling) +
-                    "; neither had seen the other, and the later clock is read.");
+                    "; neither had seen the other, and the write with the later timestamp wins.");
     }
   }
 }
