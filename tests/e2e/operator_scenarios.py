@@ -10,6 +10,7 @@ import time
 from format_scenarios import cluster_of_format_1
 from harness import BIN, PATIENCE, ROOT, check, check_contains, check_equal, count_up, eventually, need_program
 from expiry_scenarios import HOUR, clock_off
+from manual import section, transcript
 from tutorial_scenarios import Shell, commands_and_outputs
 
 SIZING, UPGRADE, TROUBLES = (ROOT / f"docs/operate/{name}.md" for name in ("sizing", "upgrade", "troubleshoot"))
@@ -203,7 +204,7 @@ def scenario_mends(lab):
     c.kill()
     eventually(lambda: "c is unreachable" in a.http("/faults")[1], "c is unreachable")
     check_contains(a.ok("status"), "if it will not return, run `kvctl forget c`", "the reason")
-    first_look = [command.replace("127.0.0.1:7080", a.doors["http"]) for command, _ in commands_and_outputs(TROUBLES)]
+    first_look = [command.replace("127.0.0.1:7080", a.doors["http"]) for command, _ in transcript(section("Troubleshoot"))]
     with Shell({"KVCTL_NODE": a.doors["client"], "PATH": f"{BIN}:/usr/bin:/bin"}) as shell:
         for command, part in zip(first_look, ("warn  c is unreachable", "c is unreachable", '"c'), strict=True):
             check_contains(shell.type(command), part, command)
@@ -226,7 +227,7 @@ def scenario_mends(lab):
     pages = "\n".join(page.read_text() for page in (SIZING, UPGRADE, TROUBLES, MESSAGES))
     shown = {re.sub(r"\s+", " ", found) for found in re.findall(r"`kvctl ([^`]+)`", pages)}
     unknown = {command for command in shown if command not in expected and command.split()[0] not in elsewhere}
-    unknown -= {"forget", "forget --force"}
+    unknown -= {"forget", "forget --force", "conflicts", "promote KEY", "wait converged --all"}  # procedure_scenarios runs these
     check_equal(unknown, set(), "commands that no scenario runs")
     for command, (codes, part) in expected.items():
         done = a.kvctl(*command.replace("NAME", "c").split())

@@ -1,4 +1,4 @@
-"""The procedures of docs/operate/membership.md and repair.md, run by their literal commands."""
+"""The procedures of docs/operate/membership.md and troubleshoot.md, run by their literal commands."""
 
 import json
 import re
