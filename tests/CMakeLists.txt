@@ -358,9 +358,9 @@ add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4
 set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
   e2e_bench_scripts e2e_feed e2e_fitness e2e_shards e2e_strong e2e_strong_waits e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-set_tests_properties(e2e_shard_transfers e2e_large_values PROPERTIES LABELS e2e TIMEOUT 1500
+set_tests_properties(e2e_shard_transfers e2e_large_values e2e_mirror e2e_edge_operation PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-starling_test_target(e2e_shard_transfers e2e_large_values NEEDS kvd kvctl)
+starling_test_target(e2e_shard_transfers e2e_large_values e2e_mirror e2e_edge_operation NEEDS kvd kvctl)
 set_tests_properties(e2e_faults_tls PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT "STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};STARLING_TLS=1")
 # Clients of the failover scenarios have a mount namespace. Its copy of a loop disk would outlive the power cut of that disk.

@@ -10,7 +10,7 @@ namespace starling::cli {
 namespace {
 
 Result<std::int64_t> unix_ms_of(MirrorSide& side) {
-  const auto time = side.client().command("TIME");
+  const auto time = side.client().call<FromRedis<starling::RedisReply>>(keyless_command({"TIME"}));
   if (!time) {
     return std::unexpected(time.error());
   }

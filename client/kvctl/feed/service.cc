@@ -5,6 +5,8 @@
 #include <ranges>
 #include <thread>
 
+#include <fmt/format.h>
+
 #include "client/kvctl/base/terminal.h"
 
 namespace starling::cli {
@@ -30,6 +32,14 @@ void Outage::ended() {
   if (!std::exchange(problem_, {}).empty()) {
     print_note(globals_, subject_, "working again");
   }
+}
+
+Command keyless_command(const RedisCommand& words) {
+  std::string bytes = fmt::format("*{}\r\n", words.size());
+  for (const std::string& word : words) {
+    bytes += fmt::format("${}\r\n{}\r\n", word.size(), word);
+  }
+  return {CommandCode::pipeline, 0, {}, {std::move(bytes)}, 1};
 }
 
 std::vector<std::string> comma_list(std::string_view text) {

@@ -7,6 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include <starling/client.h>
+
 #include "client/kvctl/base/output.h"
 
 namespace starling::cli {
@@ -32,6 +34,9 @@ class Outage {
   std::string subject_;
   std::string problem_;  // empty: there is no outage
 };
+
+// The opcode `redis` takes only commands with keys, so this is a pipeline of one command.
+[[nodiscard]] Command keyless_command(const RedisCommand& words);
 
 // "a,b" gives two words.
 [[nodiscard]] std::vector<std::string> comma_list(std::string_view text);

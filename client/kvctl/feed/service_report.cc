@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/feed/service.h"
 
 namespace starling::cli {
 namespace {

@@ -38,7 +38,8 @@ Result<bool> UploadGuard::edge_evicts() {
 // The status has this counter only while a bound is set.
 Result<std::int64_t> UploadGuard::evicted_keys() {
   constexpr std::string_view field = "\nevicted_keys:";
-  const auto info = edge_.client().command("INFO", "stats");
+  const auto info =
+      edge_.client().call<FromRedis<starling::RedisReply>>(keyless_command({"INFO", "stats"}));
   if (!info && info.error().code != ErrorCode::refused) {
     return std::unexpected(info.error());
   }

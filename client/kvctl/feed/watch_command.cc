@@ -143,10 +143,12 @@ int run_watch(Session& session, const Invocation& call) {
   if (!cursor) {
     return fail(globals, usage_failure("watch: " + cursor.error(), "check --cursor-file"));
   }
+  Options options = session.client_options();
+  options.deadline_limits_silence = true;
   // A new session has no token, which a cluster that has lost its disks would never cover.
   const auto watch_from = [&](std::string place) {
-    return Client(session.client_options())
-        .watch({call.option("--prefix"), globals.db, std::move(place), call.has("--now")});
+    return Client(options).watch(
+        {call.option("--prefix"), globals.db, std::move(place), call.has("--now")});
   };
   Watch watch = watch_from(*cursor);
   const bool is_once = call.has("--once");
