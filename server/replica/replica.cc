@@ -85,6 +85,7 @@ Effects Replica::Impl::end_tick(Now now) {
     replicator_.seal_ended(now);
   }
   strong_.end_tick(effects, now);
+  effects.sync_soon = std::exchange(wants_sync_, false) || effects.sync_soon;
   if (group_->has_record() && !(mutant("reply_before_commit") && pending_.has_replies())) {
     auto written = group_->take_record();
     for (Run& own : written.own) {
@@ -448,6 +449,8 @@ std::size_t Replica::members_synced(const VersionVector& upto) const {
 }
 
 void Replica::hurry() { impl_->hurry(); }
+
+void Replica::request_sync() { impl_->request_sync(); }
 
 std::size_t Replica::members_with(const VersionVector& upto) const {
   return impl_->members_with(upto);

@@ -247,6 +247,8 @@ class Replica {
   [[nodiscard]] bool has_joined() const;
   // Sends the latest writes to the other members in the next tick, because a client waits for that.
   void hurry();
+  // Begins a sync of the log in the next tick, whatever --sync says.
+  void request_sync();
   // The number of other members that have applied everything in `upto`.
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const;
   // Writes what has changed to the state, as soon as possible.

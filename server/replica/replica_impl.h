@@ -110,6 +110,7 @@ class Replica::Impl {
     return replicator_.members_synced(upto);
   }
   void hurry() { replicator_.hurry(); }
+  void request_sync() { wants_sync_ = true; }
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const {
     return replicator_.members_with(upto);
   }
@@ -236,6 +237,7 @@ class Replica::Impl {
   Shards shards_;
   std::uint64_t lock_releases_ = 0;  // at the last tick
   std::uint64_t commands_ = 0;
+  bool wants_sync_ = false;
   std::size_t dirty_bytes_ = 0;  // at the end of the last tick
 };
 

@@ -114,9 +114,13 @@ void waitaof(Call& call) {
   if (!deadline_us) {
     return;
   }
-  const replica::Replica& replica = call.server.backend().replica();
+  replica::Replica& replica = call.server.backend().replica();
+  const bool is_first_run = !call.session.blocked().has_awaited_version();
   const VersionVector& upto = awaited_version(call);
   const std::int64_t own = replica.has_synced(upto) ? 1 : 0;
+  if (is_first_run && own < *here) {
+    replica.request_sync();
+  }
   const auto others = static_cast<std::int64_t>(replica.members_synced(upto));
   if ((own >= *here && others >= *wanted) || !waits_on(call, *deadline_us)) {
     call.reply.array(2);
