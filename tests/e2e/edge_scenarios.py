@@ -284,7 +284,7 @@ def scenario_the_unit_with_tls_and_a_user(lab):
         run_all(edge, f"SET {prefix}mine 1")
         wrong = [word for word in command if word not in ("--down", "catalog:", "--adopt")]
         wrong[wrong.index("shop17:")] = prefix
-        check_contains(edge.fails(7, *wrong, "--overwrite"), "NOPERM", f"an upload of {prefix}")
+        check_contains(edge.fails(7, *wrong, "--overwrite"), "no permission", f"an upload of {prefix}")
 
 
 def scenario_the_tutorial_is_true(lab):

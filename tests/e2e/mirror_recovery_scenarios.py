@@ -241,7 +241,7 @@ def scenario_consumer_groups_stay(lab):
         run_all(edge, change)
         check_equal(once(edge, hub, "--up", "shop:").returncode, 0, f"exit code after {change}")
         read = ask(hub, "XREADGROUP", "GROUP", "workers", "w", "STREAMS", "shop:requests", ">")
-        check_equal((ask(hub, "XLEN", "shop:requests"), len(read[0][1]) if read else 0), (entries, entries), f"entries after {change}")
+        check_equal((ask(hub, "XLEN", "shop:requests"), len(read[0][1]) if isinstance(read, list) else 0), (entries, entries), f"entries after {change}")
 
 
 def scenario_concurrent_values(lab):

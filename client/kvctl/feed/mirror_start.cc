@@ -238,7 +238,8 @@ Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t up
                fmt::format("{}; downloading its later uploads. The keys that they replace stay for "
                            "a week, with the prefix {}",
                            cause, kept));
-    const auto adopted = check_adopted(adopt_later_uploads(hub_, edge_, link_, kept));
+    auto adopted = edge_.restart();
+    adopted = adopted ? check_adopted(adopt_later_uploads(hub_, edge_, link_, kept)) : adopted;
     if (adopted || adopted.error().reason != ErrorReason::cursor_expired) {
       return adopted;
     }
