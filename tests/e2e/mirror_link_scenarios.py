@@ -124,6 +124,7 @@ def scenario_frozen_hub_node(lab):
         run_all(b, "SET catalog:tea 3")
         run_all(edge, "SET shop:sale 1")
         eventually(lambda: ask(edge, "GET", "catalog:tea") and ask(b, "GET", "shop:sale"), "both keys arrive")
+        a.kill()
 
 
 def scenario_changes_do_not_resend_keys(lab):
@@ -160,7 +161,8 @@ def scenario_stream_that_grows_during_its_first_copy(lab):
     last, link, seen = dict.fromkeys(streams, b"0"), SlowLink(0.01), []
 
     def work():
-        for key, entries in ask(hub, "XREAD", "STREAMS", *last, *last.values()) or []:
+        reply = ask(hub, "XREAD", "STREAMS", *last, *last.values())
+        for key, entries in reply if isinstance(reply, list) else []:
             last[key.decode()] = entries[-1][0]
             seen.extend(entries)
 

@@ -148,7 +148,7 @@ Result<void> copy_in_parts(CopySides& sides, KeyPair& pair) {
     writes.push_back({"XADD", pair.key, "MAXLEN", "0", "0-1", "-", "-"});
   }
   auto done = sides.write(std::exchange(writes, {}));
-  done = done ? copy_parts(sides, pair.key, pair.source.type) : done;
+  done = done ? copy_parts(sides, pair.key, pair.source.type, pair.bytes()) : done;
   if (done) {
     add_expiry_write(sides, pair, writes);
   }

@@ -20,6 +20,7 @@ struct KeyCopy {
   CopySides& sides;
   const std::string& key;
   const std::string& type;
+  std::size_t bytes;
 
   [[nodiscard]] bool equalizes() const { return sides.mode == CopyMode::equalize; }
 };
@@ -40,7 +41,8 @@ Result<std::array<starling::RedisReply, 2>> read_both(const CopySides& sides,
 Result<void> copy_pages(const KeyCopy& copy,
                         const std::function<Result<bool>(std::size_t)>& copy_page) {
   MirrorLink& link = copy.sides.link;
-  for (PageSize size;;) {
+  // A key beyond one step may consist of a few huge parts.
+  for (PageSize size(copy.bytes > link.step_bytes() ? link.step_bytes() : 1);;) {
     const std::size_t count = size.items(link);
     const std::uint64_t bytes_before = link.total_bytes();
     const Result<bool> is_last = copy_page(count);
@@ -311,9 +313,10 @@ PartCopier part_copier(std::string_view type) {
 
 bool has_parts(std::string_view type) { return part_copier(type) != nullptr; }
 
-Result<void> copy_parts(CopySides& sides, const std::string& key, const std::string& type) {
+Result<void> copy_parts(CopySides& sides, const std::string& key, const std::string& type,
+                        std::size_t bytes) {
   const PartCopier copier = part_copier(type);
-  return copier != nullptr ? copier({sides, key, type}) : Result<void>();
+  return copier != nullptr ? copier({sides, key, type, bytes}) : Result<void>();
 }
 
 }  // namespace starling::cli

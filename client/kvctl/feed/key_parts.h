@@ -2,6 +2,7 @@
 // matter.
 #pragma once
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 
@@ -12,7 +13,8 @@ namespace starling::cli {
 // `type` is as TYPE answers.
 [[nodiscard]] bool has_parts(std::string_view type);
 // The key of the target must have this type, or none. Its expiry time is left to the caller.
+// `bytes` is the size of the larger side.
 [[nodiscard]] Result<void> copy_parts(CopySides& sides, const std::string& key,
-                                      const std::string& type);
+                                      const std::string& type, std::size_t bytes);
 
 }  // namespace starling::cli

@@ -46,15 +46,18 @@ class MirrorLink {
   std::chrono::steady_clock::duration min_round_trip_ = std::chrono::seconds(10);
 };
 
-// The number of items in a step, from the sizes of the last ones. It begins small.
+// The number of items in a step, from the sizes of the last ones.
 class PageSize {
  public:
+  explicit PageSize(std::uint64_t item_bytes)
+      : item_bytes_(std::max<std::uint64_t>(item_bytes, 1)) {}
+
   [[nodiscard]] std::size_t items(const MirrorLink& link) const;
   void note_page(std::size_t items, std::uint64_t bytes);
   void shrink() { item_bytes_ = std::min<std::uint64_t>(item_bytes_ * 16, UINT32_MAX); }
 
  private:
-  std::uint64_t item_bytes_ = 2048;
+  std::uint64_t item_bytes_;
 };
 
 }  // namespace starling::cli

@@ -69,7 +69,7 @@ class MirrorSide {
   Watch watch_ = client_.watch(scope_);
   bool expects_reset_ = true;
   std::optional<std::vector<KeyChange>> first_page_;
-  PageSize page_size_;
+  PageSize page_size_{2048};
   std::uint64_t bytes_sent_ = 0;
   std::uint64_t bytes_received_ = 0;
   std::int64_t clock_skew_ms_ = 0;
