@@ -140,6 +140,10 @@ void FeedReader::poll(Part& part, Clock::time_point until) {
   if (block > 0) {
     command.insert(command.end(), {"BLOCK", std::to_string(block)});
   }
+  part.polls_for_ttls = options_.names_ttls;
+  if (options_.names_ttls) {
+    command.insert(command.end(), {"DETAIL", "TTL"});
+  }
   part.poll = send(part, {std::move(command)});
 }
 
@@ -196,6 +200,11 @@ Result<std::vector<KeyChange>> FeedReader::take_answers() {
       continue;
     }
     auto replies = checked(std::move(**std::exchange(parts_[i].poll, nullptr)));
+    if (!replies && parts_[i].polls_for_ttls && replies.error().message == "ERR syntax error") {
+      options_.names_ttls = false;  // the node is older than 0.4.0
+      poll(parts_[i], Clock::now());
+      continue;
+    }
     const auto taken = replies ? take_page(i, std::move(*replies->front()), changes)
                                : std::unexpected(replies.error());
     if ((!taken && taken.error().reason == ErrorReason::cursor_expired) ||

@@ -47,6 +47,7 @@ class FeedReader {
     Progress progress = Progress::scan;
     Pipelines::Answer poll;
     Clock::time_point poll_ends;  // the end of its BLOCK
+    bool polls_for_ttls = false;
   };
 
   [[nodiscard]] std::string scope_hash() const;

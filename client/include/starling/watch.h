@@ -43,7 +43,7 @@ struct KeyChange {
   // Unix ms. Of the key for `set` and `read`, of a hash field for `put`.
   std::optional<std::int64_t> expires_at_ms{};
 
-  // A `read` of which only `expires_at_ms` is new. A copy that has the key needs no more.
+  // With WatchOptions::names_ttls: a `read` of which only `expires_at_ms` is new.
   [[nodiscard]] bool is_ttl() const { return kind == Kind::read && value == "ttl"; }
   friend bool operator==(const KeyChange&, const KeyChange&) = default;
 };
@@ -52,8 +52,9 @@ struct KeyChange {
 struct WatchOptions {
   std::string prefix{};
   std::uint8_t db = 0;
-  std::string cursor{};   // Watch::cursor of an earlier watch with the same prefix and database
-  bool from_now = false;  // without a cursor: leave out the keys that exist at the first `next`
+  std::string cursor{};     // Watch::cursor of an earlier watch with the same prefix and database
+  bool from_now = false;    // without a cursor: leave out the keys that exist at the first `next`
+  bool names_ttls = false;  // see KeyChange::is_ttl; nodes before 0.4.0 ignore it
 };
 
 using RedisCommand = std::vector<std::string>;

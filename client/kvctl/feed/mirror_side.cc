@@ -34,7 +34,8 @@ MirrorSide::MirrorSide(Role role, const Options& options, WatchOptions scope, Mi
 void MirrorSide::follow(std::string cursor) {
   expects_reset_ = cursor.empty();
   first_page_.reset();
-  watch_ = client_.watch({.prefix = scope_.prefix, .db = scope_.db, .cursor = std::move(cursor)});
+  watch_ = client_.watch(
+      {.prefix = scope_.prefix, .db = scope_.db, .cursor = std::move(cursor), .names_ttls = true});
 }
 
 Result<MirrorSide::CursorState> MirrorSide::resume(std::string cursor) {
@@ -50,7 +51,7 @@ Result<MirrorSide::CursorState> MirrorSide::resume(std::string cursor) {
   if (page.error().code == ErrorCode::behind) {
     return CursorState::behind;
   }
-  if (page.error().code == ErrorCode::bad_request) {
+  if (page.error().reason == ErrorReason::foreign_cursor) {
     return CursorState::foreign;
   }
   return std::unexpected(page.error());

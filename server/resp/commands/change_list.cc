@@ -43,7 +43,7 @@ void ChangeList::write(ReplyWriter& reply) const {
   reply.parts(writer_);
 }
 
-void ChangeList::add(const Op& op) {
+void ChangeList::add(const Op& op, bool names_ttl) {
   const ObjectKey& key = op.key.object;
   const CellName& cell = op.key.cell;
   if (const auto* kill = std::get_if<Kill>(&op.change);
@@ -67,7 +67,7 @@ void ChangeList::add(const Op& op) {
     begin("set", object);
     writer_.bulk(assign->bytes);
     end(std::nullopt);
-  } else if (changes_ttl(op) && object.exists() && !is_text(object)) {
+  } else if (names_ttl && changes_ttl(op) && object.exists() && !is_text(object)) {
     add_ttl(object);
   } else if (type == ObjectType::none || !object.holds_only(type)) {
     add_whole(object);  // beside another type, any op may change which one is visible (R4.5)

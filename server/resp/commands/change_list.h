@@ -36,7 +36,8 @@ class ChangeList {
   ChangeList& operator=(const ChangeList&) = delete;
   ~ChangeList() = default;
 
-  void add(const Op& op);
+  // With `names_ttl`, a change of only the TTL is marked as such.
+  void add(const Op& op, bool names_ttl);
   void add_key(const ObjectKey& key);
   // The values in the list may be outdated, so their names may come again.
   void forget_names();

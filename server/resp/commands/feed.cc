@@ -30,6 +30,7 @@ using replica::FeedCursor;
 struct FeedRequest {
   replica::FeedScope scope;
   std::size_t count = 1000;
+  bool names_ttls = false;
   std::optional<std::uint64_t> until_us{};  // of BLOCK
 };
 
@@ -39,6 +40,10 @@ std::optional<FeedRequest> parse_feed_request(const Call& call) {
   constexpr std::int64_t longest_block_ms = std::int64_t{1} << 40;
   FeedRequest request{.scope = {call.db}};
   for (std::size_t i = 2; i < call.size(); i += 2) {
+    if (i + 1 < call.size() && is_word(call[i], "DETAIL") && is_word(call[i + 1], "TTL")) {
+      request.names_ttls = true;
+      continue;
+    }
     const bool is_count = is_word(call[i], "COUNT");
     const bool is_prefix = is_word(call[i], "PREFIX");
     if (i + 1 == call.size() || !(is_count || is_prefix || is_word(call[i], "BLOCK"))) {
@@ -127,7 +132,7 @@ class FeedPage {
       }
       const auto* const kill = std::get_if<Kill>(&op.change);
       if ((kill != nullptr && kill->level != ScopeLevel::key) || shows(op.key.object)) {
-        changes_.add(op);
+        changes_.add(op, request_.names_ttls);
       }
       return has_room();
     });
