@@ -139,8 +139,12 @@ starling_library(starling_cli
     feed/mirror_side.cc
     feed/mirror_start.cc
     feed/mirror_state.cc
-    feed/mqtt_bridge.cc
     feed/mqtt_command.cc
+    feed/mqtt_publisher.cc
+    feed/mqtt_session.cc
+    feed/mqtt_status.cc
+    feed/mqtt_store.cc
+    feed/mqtt_subscriber.cc
     feed/named_parts.cc
     feed/postponed_keys.cc
     feed/prefix_mirror.cc

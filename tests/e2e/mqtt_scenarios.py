@@ -1,14 +1,19 @@
 """kvctl mqtt between a node and Debian's mosquitto."""
 
+import contextlib
+import pathlib
+import re
 import signal
+import socket
 import subprocess
+import threading
 import time
 
 from certificates import Authority
 from failover_scenarios import connects
 from feeds import Service, addresses, run_all
-from harness import PATIENCE, check, check_contains, check_equal, eventually, free_address, freeze, need_program
-from shards import ask
+from harness import PATIENCE, check, check_contains, check_equal, eventually, free_address, freeze, need_program, promptly
+from shards import ShardedCluster, ask
 
 INBOUND = "--keys", "sensors/#", "--streams", "alerts/+", "--key-prefix", "in:"
 OUTBOUND = "--publish", "out:", "--topic-prefix", "prices/"
@@ -39,17 +44,93 @@ class Broker:
         subprocess.run(["mosquitto_pub", "-h", self.host, "-p", self.port, "-q", "1", "-t", topic, *(["-s"] if payload else ["-n"]), *more],
                        input=payload, check=True, timeout=PATIENCE)  # fmt: skip
 
-    def await_retained(self, expected):
-        def retained():
-            done = subprocess.run(["mosquitto_sub", "-h", self.host, "-p", self.port, "-t", "prices/#", "-v", "--retained-only", "-W", "1"],
-                                  capture_output=True, text=True, timeout=PATIENCE)  # fmt: skip
-            return dict(line.split(" ", 1) for line in done.stdout.splitlines())
+    def publish_all(self, messages, retain=False):
+        """Publishes pairs of a topic and a payload with QoS 1 at full speed, which mosquitto_pub can do for only one topic."""
 
-        eventually(lambda: retained() == expected, f"the broker retains {expected}")
+        def packet(kind, body):
+            size, header = len(body), [kind]
+            while size > 127:
+                size, header = size >> 7, [*header, size & 127 | 128]
+            return bytes([*header, size]) + body
+
+        with socket.create_connection((self.host, self.port), PATIENCE) as link, link.makefile("rb") as answers:
+            link.sendall(packet(0x10, b"\0\4MQTT\4\2\0\0\0\0"))
+            answers.read(4)
+            for begin in range(0, len(messages), 500):
+                part = messages[begin:begin + 500]
+                link.sendall(b"".join(packet(0x32 + retain, bytes([0, len(topic)]) + topic.encode() + b"\0\1" + payload)
+                                      for topic, payload in part))  # fmt: skip
+                check_equal(answers.read(4 * len(part)), b"\x40\2\0\1" * len(part), "acknowledgements")
+
+    def subscribe(self, *options):
+        done = subprocess.run(["mosquitto_sub", "-h", self.host, "-p", self.port, "-V", "5", *options],
+                              capture_output=True, text=True, timeout=PATIENCE)  # fmt: skip
+        return done.stdout.splitlines()
+
+    def leave_session(self, client_id, *filters):
+        """Leaves a persistent session as a bridge of 0.3.0 does."""
+        self.subscribe("-i", f"{client_id}-in", "-c", "-q", "1", "-E", *(word for each in filters for word in ("-t", each)))
+
+    def retained(self):
+        return dict(line.split(" ", 1) for line in self.subscribe("-t", "prices/#", "-v", "--retained-only", "-W", "1"))
+
+    def await_retained(self, expected):
+        eventually(lambda: self.retained() == expected, f"the broker retains {expected}")
 
 
 def alerts(node):
     return [fields[1] for _, fields in ask(node, "XRANGE", "in:alerts/door", "-", "+")]
+
+
+def numbered(first, end, padding=0):
+    return [b"%d" % number + b" " * padding for number in range(first, end)]
+
+
+def send_alerts(broker, payloads):
+    broker.publish_all([("alerts/door", payload) for payload in payloads])
+
+
+def await_alerts(node, expected):
+    eventually(lambda: ask(node, "XLEN", "in:alerts/door") >= len(expected), f"{len(expected)} alerts are stored")
+    check_equal([each.strip() for each in alerts(node)], [each.strip() for each in expected], "alerts")
+
+
+@contextlib.contextmanager
+def steady_alerts(broker, sent):
+    """Publishes further alerts all the time, and appends them to `sent`."""
+    stop = threading.Event()
+
+    def send():
+        while not stop.wait(0.002):
+            more = numbered(len(sent), len(sent) + 1)
+            send_alerts(broker, more)
+            sent.extend(more)
+
+    thread = threading.Thread(target=send)
+    thread.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        thread.join()
+
+
+def client_id_of(bridge):
+    bridge.await_note("subscribed")
+    return re.search(r"subscribed as (\S+)-in", bridge.notes())[1]
+
+
+def figure(node, name, direction):
+    series = f"starling_service_{name}{{"
+    return sum(value for key, value in node.metrics().items() if key.startswith(series) and f'direction="{direction}"' in key)
+
+
+def await_figure(node, name, direction, is_right):
+    eventually(lambda: is_right(figure(node, name, direction)), f"{name} of the direction {direction} is right", step=0.2)
+
+
+def peak_memory_mib(bridge):
+    return int(re.search(r"VmHWM:\s+(\d+) kB", pathlib.Path(f"/proc/{bridge.process.pid}/status").read_text())[1]) / 1024
 
 
 def scenario_messages_are_stored(lab):
@@ -64,8 +145,13 @@ def scenario_messages_are_stored(lab):
                                    ("alerts/text", b"lost"), ("alerts/door", b"1")]:  # fmt: skip
                 broker.publish(topic, payload)
             eventually(lambda: alerts(node) == [b"1"], "the alert is stored")
-            check_equal(run_all(node, "MGET in:sensors/old in:sensors/a/b", "DBSIZE"), [[b"retained", b"\x00\xff"], 4], "keys")
+            check_equal(ask(node, "MGET", "in:sensors/old", "in:sensors/a/b"), [b"retained", b"\x00\xff"], "strings")
+            check_equal(len(ask(node, "KEYS", "in:*")), 4, "keys")
             check_contains(bridge.notes(), "a message of alerts/text is dropped", "the report")
+
+            await_figure(node, "dropped_messages_total", "in", lambda count: count == 1)
+            await_figure(node, "failing_keys", "in", lambda count: count == 1)
+            check(figure(node, "received_bytes_total", "in") > 50, "the bytes are not counted")
 
             node.kill()
             broker.publish("alerts/door", b"2")
@@ -93,6 +179,7 @@ def scenario_changes_are_published(lab):
         bridge.await_note("trying again")
         with broker:
             broker.await_retained(expected)
+            await_figure(node, "sent_bytes_total", "out", lambda count: count > 50)
             run_all(node, "DEL out:tea", "HSET out:h y 2")
             expected |= {"prices/h": '{"x":"1","y":"2"}'}
             del expected["prices/tea"]
@@ -102,6 +189,11 @@ def scenario_changes_are_published(lab):
             del expected["prices/a%2bb%23"]
             bridge.start()
             broker.await_retained(expected)
+        run_all(node, "MSET out:x 1 out:y 2")
+        expected |= {"prices/x": "1", "prices/y": "2"}
+        await_figure(node, "backlog_changes", "out", lambda count: count >= 2)
+        check(figure(node, "lag_seconds", "out") > 0.5, "there is no lag without a broker")
+        check_contains(node.kvctl("doctor").stdout, "the broker: ", "the problem")
         node.restart()
         with broker:
             broker.await_retained(expected)
@@ -116,8 +208,13 @@ def scenario_odd_and_many_keys(lab):
         with broker.bridge(node, *OUTBOUND) as bridge:
             bridge.await_note("is not published", 3)
             broker.await_retained(many)
+            run_all(node, f"SET out:0 {'v' * 3000}")
+            del many["prices/0"]
+            broker.await_retained(many)
+            await_figure(node, "failing_keys", "out", lambda count: count == 4)
             run_all(node, "FLUSHALL")
             broker.await_retained({})
+            await_figure(node, "failing_keys", "out", lambda count: count == 0)
             check("trying again" not in bridge.notes(), "the bridge has lost its connection")
 
 
@@ -127,16 +224,18 @@ def scenario_no_loops(lab):
     check_contains(node.fails(2, "mqtt", "--keys", "#", "--key-prefix", "out:x", *OUTBOUND), "overlap", "one prefix for both directions")
     check_contains(node.fails(2, "mqtt", "--keys", "a/#/b"), "topic filters", "a wrong filter")
     check_contains(node.fails(2, "mqtt", "--keys", "+/fire", "--streams", "alerts/#"), "twice", "filters that overlap")
+    check_contains(node.fails(2, "mqtt", "--keys", "$share/g/a/#", "--streams", "a/b"), "twice", "a shared filter that overlaps")
+    check_contains(node.fails(2, "mqtt", "--keys", "$share/+/a"), "topic filters", "a wrong group")
     with Broker(lab) as broker, broker.bridge(node, "--keys", "#", "--key-prefix", "in:", "--publish", "out:prices/", "--topic-prefix",
                                               "prices/") as first:  # fmt: skip
         with broker.bridge(node, "--client-id", "second", "--keys", "prices/#", "--key-prefix", "out:") as second:
             for bridge in first, second:
                 bridge.await_note("subscribed")
-            run_all(node, "SET out:prices/tea 3")
-            broker.await_retained({"prices/tea": "3"})
+            run_all(node, "SET out:prices/tea 3", "SET out:prices/offer 2 EX 100")
+            broker.await_retained({"prices/tea": "3", "prices/offer": "2"})
             before = ask(node, "SESSION")
             time.sleep(1)
-            check_equal((ask(node, "SESSION"), ask(node, "KEYS", "*")), (before, [b"out:prices/tea"]), "writes and keys")
+            check_equal((ask(node, "SESSION"), ask(node, "KEYS", "in:*")), (before, []), "writes and keys")
 
 
 def scenario_tls_and_a_password(lab):
@@ -157,3 +256,199 @@ def scenario_tls_and_a_password(lab):
             broker.publish("alerts/door", b"1", "--cafile", client / "ca.crt", "--cert", client / "tls.crt", "--key", client / "tls.key",
                            "-u", "app", "-P", "secret")  # fmt: skip
             eventually(lambda: alerts(node) == [b"1"], "the alert is stored")
+
+
+def scenario_shared_subscriptions(lab):
+    """two bridges with the same options divide the messages of a shared subscription, and keep their sessions over restarts"""
+    node, options = lab.node("a"), ("--streams", "$share/g/alerts/#", "--key-prefix", "in:")
+    with Broker(lab) as broker, broker.bridge(node, *options) as first, broker.bridge(node, *options) as second:
+        check(client_id_of(first) != client_id_of(second), "the bridges have one client ID")
+        second.kill()
+        send_alerts(broker, numbered(0, 20))
+        eventually(lambda: len(alerts(node)) == 10, "the first bridge stores its share")
+        second.start()
+        eventually(lambda: sorted(alerts(node), key=int) == numbered(0, 20), "each alert is stored once")
+
+
+def scenario_changed_filters(lab):
+    """a bridge with other filters stores the queued messages, removes the old subscriptions, and stores no message twice"""
+    node, sent = lab.node("a"), []
+    with Broker(lab) as broker:
+        with broker.bridge(node, "--streams", "alerts/door", "--keys", "old/#", "--key-prefix", "in:") as bridge:
+            client_id = client_id_of(bridge)
+        broker.publish("old/queued", b"1")
+        with broker.bridge(node, "--streams", "alerts/#", "--key-prefix", "in:") as bridge:
+            with steady_alerts(broker, sent):
+                check_equal(client_id_of(bridge), client_id, "the client ID")
+            broker.publish("old/later", b"1")
+            send_alerts(broker, [b"same", b"same"])
+            await_alerts(node, [*sent, b"same", b"same"])
+            check_equal(ask(node, "KEYS", "in:old/*"), [b"in:old/queued"], "keys of the removed filter")
+            check("dropped" not in bridge.notes(), "a message is dropped")
+
+
+def scenario_retained_messages_after_a_restart(lab):
+    """a restarted bridge fetches the retained messages that it has missed, and no others"""
+    node = lab.node("a")
+    with Broker(lab) as broker:
+        broker.leave_session("shop", "sensors/#", "alerts/door")  # the second filter is unknown to the bridge, and overlaps its own
+        run_all(node, "SET in:sensors/upgraded newer", "RPUSH in:sensors/refused 1")
+        broker.publish("sensors/upgraded", b"old", "-r", "-q", "0")
+        with broker.bridge(node, *INBOUND, "--client-id", "shop") as bridge:
+            bridge.await_note("subscribed")
+            names = "missed", "live", "edited", "again", "queued", "refused"
+            broker.publish_all([(f"sensors/{name}", b"old") for name in names] + [("alerts/door", b"1")], retain=True)
+            broker.publish_all([("sensors/live", b"newer"), ("sensors/again", b"between")])
+            broker.publish("sensors/again", b"old", "-r")
+            broker.publish("alerts/door", b"2")
+            await_alerts(node, [b"1", b"2"])
+            run_all(node, "SET in:sensors/edited newer", "DEL in:sensors/refused")
+            broker.publish("sensors/later", b"1", "-q", "0")
+            eventually(lambda: ask(node, "EXISTS", "in:sensors/later"), "the bridge has acknowledged the earlier messages")
+            bridge.kill()
+            for name in "missed", "queued":
+                broker.publish(f"sensors/{name}", b"new", "-r", "-q", "0")
+            broker.publish("sensors/queued", b"newer")
+            bridge.start()
+            bridge.await_note("subscribed", 2)
+            found = {name: ask(node, "GET", f"in:sensors/{name}") for name in (*names, "upgraded")}
+            check_equal(found, dict.fromkeys(found, b"newer") | {"missed": b"new", "again": b"old", "refused": b"old"}, "keys")
+            check_equal(alerts(node), [b"1", b"2"], "alerts")
+
+
+def scenario_default_client_ids(lab):
+    """bridges without --client-id take no messages from each other, and a second one with the same options waits for the first"""
+    node, other_node = lab.node("a"), lab.node("b")
+    streams = "--streams", "alerts/#", "--key-prefix", "in:"
+    with Broker(lab) as broker, broker.bridge(node, *streams) as first, broker.bridge(other_node, *streams) as at_other_node:
+        with broker.bridge(node, "--keys", "sensors/#", "--key-prefix", "in:") as for_keys:
+            check_equal(len({client_id_of(each) for each in (first, at_other_node, for_keys)}), 3, "client IDs")
+        with broker.bridge(node, *streams) as second:
+            second.await_note("waiting until it ends")
+            first.kill()
+            send_alerts(broker, numbered(0, 30))
+            for each in node, other_node:
+                await_alerts(each, numbered(0, 30))
+            check_equal(client_id_of(second), client_id_of(first), "the client ID")
+
+
+def scenario_the_session_of_an_older_bridge(lab):
+    """the messages that wait for the default client ID of 0.3.0 are stored, unless they are those of another bridge"""
+    node, other_node = lab.node("a"), lab.node("b")
+    with Broker(lab) as broker:
+        broker.leave_session("starling", "sensors/#", "alerts/+")
+        send_alerts(broker, numbered(0, 5))
+        with broker.bridge(other_node, "--keys", "other/#") as stranger:
+            stranger.await_note("store its messages with --client-id starling")
+        with broker.bridge(node, *INBOUND) as bridge:
+            check(client_id_of(bridge) != "starling", "the bridge keeps the old ID")
+            send_alerts(broker, numbered(5, 10))
+            await_alerts(node, numbered(0, 10))
+        check_equal(broker.subscribe("-i", "starling-in", "-c", "-t", "none", "-W", "1"), [], "messages in the old session")
+
+
+def scenario_expiry(lab):
+    """keys and hash fields leave the broker on time while a member is down, and the expiry of a message becomes a TTL"""
+    node, member = lab.cluster("a", "b")
+    with Broker(lab) as broker, broker.bridge(node, *INBOUND, *OUTBOUND) as bridge:
+        bridge.await_note("subscribed")
+        member.kill()
+        run_all(node, "MSET out:tea 1 out:kept 2", "RPUSH out:list a", "HSET out:hash x 1 y 2", "EXPIRE out:kept 3")
+        run_all(node, "PERSIST out:kept")
+        broker.await_retained({"prices/tea": "1", "prices/kept": "2", "prices/list": '["a"]', "prices/hash": '{"x":"1","y":"2"}'})
+        run_all(node, "EXPIRE out:tea 2", "EXPIRE out:list 2", "HEXPIRE out:hash 2 FIELDS 1 x")
+        promptly(lambda: broker.retained() == {"prices/kept": "2", "prices/hash": '{"y":"2"}'}, "the expired values are gone", 6)
+        for seconds in 100, 500, None:
+            broker.publish("sensors/t", b"1", *(["-V", "5", "-D", "publish", "message-expiry-interval", str(seconds)] if seconds else []))
+            eventually(lambda: ask(node, "TTL", "in:sensors/t") in (range(seconds - 50, seconds + 1) if seconds else [-1]), "the TTL")
+
+
+def scenario_bursts(lab):
+    """with Mosquitto's defaults the bridge stores 3,000 retained messages, and bursts that come while the node hangs"""
+    node = lab.node("a")
+    with Broker(lab) as broker:
+        broker.publish_all([(f"sensors/{number}", b"1") for number in range(3000)], retain=True)
+        with broker.bridge(node, *INBOUND) as bridge:
+            bridge.await_note("subscribed")
+            check_equal(len(ask(node, "KEYS", "in:sensors/*")), 3000, "keys")
+            sent = []
+            for more in numbered(0, 10_000), numbered(10_000, 16_000, padding=4000):  # the second overflows the socket, too
+                freeze(node.process)
+                send_alerts(broker, more)
+                node.process.send_signal(signal.SIGCONT)
+                sent += more
+                await_alerts(node, sent)
+            check("has dropped" not in bridge.notes(), "a message is reported as dropped")
+
+
+def scenario_drops_are_reported(lab):
+    """the bridge warns of a full queue, a lost session and a client with its ID"""
+    node, broker = lab.node("a"), Broker(lab, "allow_anonymous true", "sys_interval 1")
+    with broker.bridge(node, *INBOUND, "--client-id", "shop") as bridge:
+        with broker:
+            bridge.await_note("subscribed")
+            bridge.kill()
+            send_alerts(broker, numbered(0, 1234))
+            bridge.start()
+            bridge.await_note("the broker has dropped messages for the bridge: 234.")
+            await_alerts(node, numbered(0, 1000))
+            await_figure(node, "dropped_messages_total", "in", lambda count: count == 234)
+            bridge.await_note("subscribed", 2)
+            broker.leave_session("other", "other")
+            broker.publish_all([("other", b"1")] * 1001)
+            bridge.await_note("the broker is dropping messages")
+        with broker:
+            bridge.await_note("has lost the session")
+
+            def is_takeover_reported():
+                broker.leave_session("shop", "alerts/+")
+                return "Another client probably has the ID shop" in bridge.notes()
+
+            eventually(is_takeover_reported, "the bridge warns of the other client", step=0.7)
+
+
+def scenario_large_messages(lab):
+    """messages and keys that are too large are reported, and take little memory"""
+    node = lab.node("a")
+    with Broker(lab) as broker, broker.bridge(node, *INBOUND, *OUTBOUND) as bridge:
+        bridge.await_note("subscribed")
+        broker.publish("sensors/huge", bytes(60 << 20))
+        bridge.await_note("the broker has dropped messages for the bridge: 1.")
+        run_all(node, *(("RPUSH", f"out:{number}", "v" * 600_000) for number in range(100)))
+        await_figure(node, "sent_bytes_total", "out", lambda count: count > 60_000_000)
+        check(peak_memory_mib(bridge) < 50, f"the bridge has used {peak_memory_mib(bridge)} MiB")
+        broker.publish("sensors/large", bytes(9 << 20))
+        broker.publish("sensors/fits", bytes(7 << 20))
+        eventually(lambda: ask(node, "STRLEN", "in:sensors/fits") == 7 << 20, "the message is stored")
+        check_contains(bridge.notes(), "a message of sensors/large is dropped", "the report")
+
+
+def scenario_few_permissions(lab):
+    """a bridge whose users may use only its topics and keys works, and says what it cannot do"""
+    node, rules = lab.node("a"), lab.path / "acl"
+    rules.write_text("topic readwrite sensors/#\ntopic readwrite alerts/#\n")
+    (lab.path / "password").write_text("secret")
+    run_all(node, "ACL SETUSER bridge on >secret ~in:* +set +del +xadd")
+    with Broker(lab, "allow_anonymous true", f"acl_file {rules}") as broker:
+        broker.publish("sensors/old", b"1", "-r")
+        with Service(lab, "-n", addresses(node), "--user", "bridge", "--password-file", lab.path / "password", "mqtt",
+                     "--broker", broker.address, *INBOUND) as bridge:  # fmt: skip
+            for note in "cannot keep its state", "cannot tell if this broker drops messages", "subscribed":
+                bridge.await_note(note)
+            bridge.kill()
+            send_alerts(broker, numbered(0, 3))
+            bridge.start()
+            await_alerts(node, numbered(0, 3))
+            check_equal(ask(node, "GET", "in:sensors/old"), b"1", "the retained message")
+
+
+def scenario_shards(lab):
+    """the bridge stores and publishes the keys of all shards"""
+    cluster, numbers = ShardedCluster(lab), range(50)
+    with Broker(lab) as broker, broker.bridge(cluster.shards[0].nodes[0], *INBOUND, *OUTBOUND) as bridge:
+        bridge.await_note("subscribed")
+        broker.publish_all([(f"sensors/{number}", b"1") for number in numbers], retain=True)
+        for number in numbers:
+            cluster.ask("SET", f"out:{number}", "1", "EX", "1000")
+        eventually(lambda: all(cluster.ask("GET", f"in:sensors/{number}") == b"1" for number in numbers), "the messages are stored")
+        broker.await_retained({f"prices/{number}": "1" for number in numbers})

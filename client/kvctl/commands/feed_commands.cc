@@ -68,7 +68,7 @@ std::vector<CommandSpec> feed_commands() {
                    {"--publish", "PREFIX", "publish these keys as retained messages"},
                    {"--topic-prefix", "TEXT/", "it takes the place of PREFIX in their topics"},
                    {"--client-id", "NAME",
-                    "of this bridge at the broker, which must be unique (starling)"},
+                    "of this bridge at the broker (a unique one that restarts keep)"},
                    {"--broker-tls-ca", "FILE", "CA of the broker; turns TLS on"},
                    {"--broker-tls-cert", "FILE", "client certificate for the broker"},
                    {"--broker-tls-key", "FILE", "its private key"},
@@ -77,8 +77,9 @@ std::vector<CommandSpec> feed_commands() {
        .details = "A message with QoS 1 or 2 is stored at least once: the broker gets its "
                   "acknowledgement after the write, and queues messages while the bridge is away. "
                   "Each published key ends with its latest value as the retained message, and a "
-                  "deleted key with none. The bridge reconnects to both sides, and never stores "
-                  "the topics that it publishes.",
+                  "deleted or expired key with none. The bridge reconnects to both sides, and "
+                  "never stores the topics that it publishes. A filter may be shared, as "
+                  "$share/group/alerts/#.",
        .examples = "kvctl mqtt --keys 'sensors/#' --streams 'alerts/#' --key-prefix shop17:\n"
                    "kvctl mqtt --publish catalog: --topic-prefix catalog/",
        .run = run_mqtt,

@@ -23,7 +23,6 @@ std::expected<BrokerSettings, std::string> broker_settings(const Invocation& cal
   }
   BrokerSettings settings{.host = address.substr(0, colon),
                           .port = static_cast<int>(*port),
-                          .client_id = call.option("--client-id", "starling"),
                           .user = call.option("--broker-user")};
   std::erase_if(settings.host, [](char c) { return c == '[' || c == ']'; });
   const Tls tls{.authority = call.option("--broker-tls-ca"),
@@ -46,12 +45,12 @@ std::expected<BrokerSettings, std::string> broker_settings(const Invocation& cal
 
 // Empty if there is none.
 std::string problem_of(const BridgePlan& plan, const Invocation& call) {
-  std::vector<std::string> filters = plan.key_filters;
-  filters.insert(filters.end(), plan.stream_filters.begin(), plan.stream_filters.end());
+  const std::vector<std::string> filters = plan.filters.all();
   const bool stores = !filters.empty();
   for (auto one = filters.begin(); one != filters.end(); ++one) {
     if (!is_topic_filter(*one)) {
-      return "--keys and --streams require topic filters, such as sensors/# or alerts/+";
+      return "--keys and --streams require topic filters, such as sensors/#, alerts/+ or "
+             "$share/group/alerts/#";
     }
     const auto other = std::find_if(filters.begin(), one,
                                     [&](const auto& each) { return filters_overlap(each, *one); });
@@ -68,7 +67,7 @@ std::string problem_of(const BridgePlan& plan, const Invocation& call) {
                                       : "name topics with --keys or --streams, or use --publish";
   }
   if (!plan.topic_prefix.ends_with('/') || plan.topic_prefix.contains('+') ||
-      !is_topic_filter(plan.topic_prefix + "#")) {
+      is_shared_filter(plan.topic_prefix) || !is_topic_filter(plan.topic_prefix + "#")) {
     return "--publish requires a --topic-prefix that ends with a slash and has no wildcard";
   }
   return stores && prefixes_overlap(plan.key_prefix, plan.published_prefix)
@@ -82,9 +81,11 @@ int run_mqtt(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const auto broker = broker_settings(call);
   const BridgePlan plan{.node = session.client_options(),
+                        .db = globals.db,
                         .broker = broker.value_or(BrokerSettings()),
-                        .key_filters = comma_list(call.option("--keys")),
-                        .stream_filters = comma_list(call.option("--streams")),
+                        .client_id = call.option("--client-id"),
+                        .filters = {.keys = comma_list(call.option("--keys")),
+                                    .streams = comma_list(call.option("--streams"))},
                         .key_prefix = call.option("--key-prefix"),
                         .max_entries = parse_count(call.option("--max-entries", "0")).value_or(-1),
                         .published_prefix = call.option("--publish"),
@@ -97,7 +98,7 @@ int run_mqtt(Session& session, const Invocation& call) {
   if (call.has("--publish")) {
     publisher = std::jthread([&] { publish_changes(globals, plan); });
   }
-  if (!plan.key_filters.empty() || !plan.stream_filters.empty()) {
+  if (!plan.filters.all().empty()) {
     store_messages(globals, plan);
   }
   return exit_ok;
