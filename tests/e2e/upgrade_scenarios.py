@@ -13,6 +13,7 @@ import threading
 import time
 
 from balancer import balancer
+from feeds import run_all
 from format_scenarios import disk_format
 from harness import BIN, PATIENCE, SkipAnywhere, check, check_contains, check_equal, count_up, cut_off, eventually
 from recovery_scenarios import check_rebuild, empty_and_join
@@ -151,6 +152,25 @@ def scenario_rolling_upgrade(lab):
         a.ok("verify")
         said = subprocess.check_output([OLD / "kvctl", "-n", c.doors["client"], "get", "greeting"], timeout=PATIENCE)
         check_equal(said, b"hello\n", "the answer to the old kvctl")
+
+
+def scenario_rolling_upgrade_of_edge_and_hub(lab):
+    """the mirror goes on from the cursors of the old one, with an old hub and an old edge, and while each is upgraded"""
+    hub, edge = new_node(lab, "hub", OLD), new_node(lab, "edge", OLD)
+    if subprocess.run([OLD / "kvctl", "help", "mirror"], capture_output=True, timeout=PATIENCE).returncode != 0:
+        return "the older version has no mirror"
+    once = "-n", edge.doors["client"], "mirror", "--hub", hub.doors["client"], "--down", "catalog:", "--up", "shop:", "--once"
+    for turn, (version, upgraded) in enumerate([(OLD, None), (NEW, None), (NEW, edge), (NEW, hub)]):
+        if upgraded:
+            upgraded.stop()
+            start(upgraded, NEW)
+        for owner, key in (hub, "catalog:h"), (edge, "shop:h"):
+            run_all(owner, f"HSET {key} {turn} 1", f"EXPIRE {key} {1000 * (turn + 1)}", f"SET {key}{turn} 1", f"DEL {key}{turn - 1}")
+        subprocess.run([version / "kvctl", *once], check=True, capture_output=True, timeout=PATIENCE)
+        for copy, key in (edge, "catalog:h"), (hub, "shop:h"):
+            fields, ttl, keys = run_all(copy, f"HLEN {key}", f"TTL {key}", f"KEYS {key}?")
+            check_equal((fields, round(ttl / 1000), keys), (turn + 1, turn + 1, [f"{key}{turn}".encode()]), f"{key} in turn {turn}")
+    return None
 
 
 def has_strong_keys(version):
