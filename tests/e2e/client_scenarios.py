@@ -135,7 +135,7 @@ def scenario_interrupted_demo(lab):
     terminal = Terminal(BIN / "kvctl", "demo", env={"TMPDIR": str(lab.path)})
     terminal.read_until("[Enter]")
     os.write(terminal.master, b"\n")
-    terminal.read_until("get visits")
+    terminal.read_until("GET visits")
     directories = list(lab.path.iterdir())
     check_equal(len(directories), 1, "directories of the demo")
     terminal.process.send_signal(signal.SIGINT)

@@ -467,6 +467,7 @@ def scenario_demo(lab):
     check_equal(done.returncode, 0, f"kvctl demo --auto: {done.stdout[-2000:]}{done.stderr}")
     check(re.search("converged", done.stdout), "the demo does not show that the nodes agree")
     check_equal(re.findall(r"SET lock:report \w+ NX\s+(\S+)", done.stdout), ["OK", "(nil)", "CLUSTERDOWN"], f"the lock in {done.stdout}")
+    check_equal(done.stdout.count("greeting=ciao  visits=17  fruit=apple,fig,pear"), 3, f"nodes with the merged values in {done.stdout}")
     check(re.search("seen by east, (north and south|south and north)", done.stdout), f"who has seen the greeting: {done.stdout}")
     check_equal(list(lab.path.iterdir()), [], "files that the demo left")
     check(processes() <= before or not (processes() - before) & demo_processes(lab), "processes that the demo left")

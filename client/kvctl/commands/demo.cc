@@ -52,9 +52,8 @@ class Tour {
   static constexpr std::size_t east = 1;
   static constexpr std::size_t south = 2;
 
-  static void say(std::string_view text) { print_line(text); }
   void title(std::string_view text) {
-    say(fmt::format("\n{}", styled(Style::bold, fmt::format("{}. {}", ++step_, text))));
+    print_line(fmt::format("\n{}", styled(Style::bold, fmt::format("{}. {}", ++step_, text))));
   }
   void pause() const {
     flush_output();
@@ -68,10 +67,28 @@ class Tour {
       character = std::getchar();
     } while (character != '\n' && character != EOF);
   }
+  void echo(std::size_t at, std::string_view line, std::string_view answer) const {
+    print_line(fmt::format("   {} {}{}",
+                           styled(Style::dim, fmt::format("{:>5} $", nodes_[at].name)), line,
+                           answer.empty() ? "" : "   " + styled(Style::accent, escaped(answer))));
+  }
   void shell(std::size_t at, std::string_view command, std::string_view answer = {}) const {
-    say(fmt::format("   {} {}{}", styled(Style::dim, fmt::format("{:>5} $", nodes_[at].name)),
-                    fmt::format("kvctl {}", command),
-                    answer.empty() ? "" : "   " + styled(Style::accent, escaped(answer))));
+    echo(at, fmt::format("kvctl {}", command), answer);
+  }
+  // Runs a command of Redis, and shows it with its reply.
+  bool redis(std::size_t at, const RedisCommand& words) {
+    const auto reply = clients_[at]->call<FromRedis<starling::RedisReply>>(
+        {.code = CommandCode::redis, .args = words}, {.deadline = 10s});
+    const bool lacks_quorum = !reply && reply.error().reason == ErrorReason::no_quorum;
+    if (!lacks_quorum && !good(words.front(), reply)) {
+      return false;
+    }
+    echo(at, fmt::format("redis-cli {}", fmt::join(words, " ")),
+         lacks_quorum      ? "CLUSTERDOWN"
+         : reply->number() ? std::to_string(*reply->number())
+                           : reply->text().value_or("(nil)"));
+    flush_output();
+    return true;
   }
   bool failed(std::string_view what, std::string_view why) {
     error_ = fmt::format("{}: {}", what, why);
@@ -123,7 +140,7 @@ class Tour {
       }
     }
     for (const LocalNode& node : nodes_) {
-      say(fmt::format("   {:>5}  {}", node.name, node.commands("redis-cli")));
+      print_line(fmt::format("   {:>5}  {}", node.name, node.commands("redis-cli")));
     }
     cluster_.print_tls_advice();
     pause();
@@ -132,28 +149,15 @@ class Tour {
 
   bool replicate() {
     title("A write at one node can be read at all others");
-    if (!good("set", clients_[north]->string("greeting").set("hello")) ||
-        !good("incr", clients_[north]->counter("visits").add(10)) ||
-        !good("set-add", clients_[north]->set("fruit").add({"apple", "pear"}))) {
+    if (!redis(north, {"SET", "greeting", "hello"}) || !redis(north, {"INCRBY", "visits", "10"}) ||
+        !redis(north, {"SADD", "fruit", "apple", "pear"})) {
       return false;
     }
-    shell(north, "set greeting hello");
-    shell(north, "incr visits 10");
-    shell(north, "set-add fruit apple pear");
     // The token makes south wait until it has what north acknowledged.
-    if (!good("session", clients_[south]->join_token(clients_[north]->token()))) {
+    if (!good("session", clients_[south]->join_token(clients_[north]->token())) ||
+        !redis(south, {"GET", "greeting"}) || !redis(south, {"GET", "visits"})) {
       return false;
     }
-    const auto begin = Clock::now();
-    const auto greeting = clients_[south]->string("greeting").get();
-    const auto visits = clients_[south]->counter("visits").get();
-    if (!good("get", greeting) || !good("get", visits)) {
-      return false;
-    }
-    const auto took = std::chrono::duration<double, std::milli>(Clock::now() - begin).count();
-    shell(south, "get greeting", greeting->value_or("(nothing)"));
-    shell(south, "get visits", std::to_string(visits->value_or(0)));
-    say(fmt::format("   {:.1f} ms for both reads, made with the session of the writer", took));
     pause();
     return true;
   }
@@ -172,7 +176,7 @@ class Tour {
       return false;
     }
     shell(north, "strong add --prefix lock: --voters north,east,south");
-    say("   A majority decides about these keys. All others remain CRDTs.");
+    print_line("   A majority decides about these keys. All others remain CRDTs.");
     pause();
     return true;
   }
@@ -190,21 +194,11 @@ class Tour {
       return false;
     }
     for (const std::size_t at : {north, east, south}) {
-      const std::string& name = nodes_[at].name;
-      const auto answer = clients_[at]->call<std::string>(
-          {.code = CommandCode::redis, .args = {"SET", "lock:report", name, "NX"}},
-          {.deadline = 10s});
-      const bool lacks_quorum = !answer && answer.error().reason == ErrorReason::no_quorum;
-      if (!lacks_quorum && !good("set", answer)) {
+      if (!redis(at, {"SET", "lock:report", nodes_[at].name, "NX"})) {
         return false;
       }
-      shell(at, fmt::format("redis SET lock:report {} NX", name),
-            lacks_quorum               ? "CLUSTERDOWN"
-            : answer->starts_with('+') ? "OK"
-                                       : "(nil)");
-      flush_output();
     }
-    say("   The counter took the writes of both sides. The lock has one holder.");
+    print_line("   The counter took the writes of both sides. The lock has one holder.");
     pause();
     return true;
   }
@@ -215,36 +209,22 @@ class Tour {
       return false;
     }
     shell(south, "partition");
-    say("   Each side continues to read and write its CRDTs.");
+    print_line("   Each side continues to read and write its CRDTs.");
     pause();
     return true;
   }
 
   bool write_on_both_sides() {
     title("Both sides write");
-    auto& up = *clients_[north];
-    auto& down = *clients_[south];
-    if (!good("set", up.string("greeting").set("hello from north")) ||
-        !good("incr", up.counter("visits").add(3)) ||
-        !good("set-rem", up.set("fruit").remove({"apple"})) ||
-        !good("mv", up.mv_register("draft").set("north's version"))) {
+    if (!redis(north, {"SET", "greeting", "hei"}) || !redis(north, {"INCRBY", "visits", "3"}) ||
+        !redis(north, {"SREM", "fruit", "apple"})) {
       return false;
     }
     std::this_thread::sleep_for(5ms);  // gives the write of south the later timestamp
-    if (!good("set", down.string("greeting").set("hello from south")) ||
-        !good("incr", down.counter("visits").add(4)) ||
-        !good("set-add", down.set("fruit").add({"apple", "fig"})) ||
-        !good("mv", down.mv_register("draft").set("south's version"))) {
+    if (!redis(south, {"SET", "greeting", "ciao"}) || !redis(south, {"INCRBY", "visits", "4"}) ||
+        !redis(south, {"SADD", "fruit", "apple", "fig"})) {
       return false;
     }
-    shell(north, "set greeting 'hello from north'");
-    shell(north, "incr visits 3");
-    shell(north, "set-rem fruit apple");
-    shell(north, "mv draft \"north's version\"");
-    shell(south, "set greeting 'hello from south'");
-    shell(south, "incr visits 4");
-    shell(south, "set-add fruit apple fig");
-    shell(south, "mv draft \"south's version\"");
     return show("Now they differ:", {north, south}) && (pause(), true);
   }
 
@@ -264,7 +244,8 @@ class Tour {
     if (!show("All three agree; no write that could be kept was lost:", {north, east, south})) {
       return false;
     }
-    say("   10 + 3 + 4 visits. The add of apple that north had not seen won over its remove.");
+    print_line(
+        "   10 + 3 + 4 visits. The add of apple that north had not seen won over its remove.");
     pause();
     return true;
   }
@@ -278,37 +259,35 @@ class Tour {
     }
     shell(east, "why greeting");
     for (const std::string& sentence : json_sentences(*answer)) {
-      say(fmt::format("         {}", escaped(sentence)));
+      print_line(fmt::format("         {}", escaped(sentence)));
     }
     const auto view = status(east);
     if (view && !view->digest.empty()) {
-      say(fmt::format("   Digest of every node: {}", view->digest));
+      print_line(fmt::format("   Digest of every node: {}", view->digest));
     }
     if (!auto_) {
-      say("\nThe nodes run until you press Enter; try the commands above in another terminal.");
+      print_line(
+          "\nThe nodes run until you press Enter; try the commands above in another terminal.");
       pause();
     }
-    say("");
+    print_line("");
     return true;
   }
 
   bool show(std::string_view headline, std::initializer_list<std::size_t> at) {
-    say(fmt::format("   {}", headline));
+    print_line(fmt::format("   {}", headline));
     for (const std::size_t node : at) {
       auto& client = *clients_[node];
       const auto greeting = client.string("greeting").get();
       const auto visits = client.counter("visits").get();
       const auto fruit = client.set("fruit").members();
-      const auto draft = client.mv_register("draft").values();
-      if (!good("get", greeting) || !good("get", visits) || !good("set-members", fruit) ||
-          !good("mv", draft)) {
+      if (!good("GET", greeting) || !good("GET", visits) || !good("SMEMBERS", fruit)) {
         return false;
       }
-      say(fmt::format("   {:>5}  greeting={}  visits={}  fruit={}  draft={}", nodes_[node].name,
-                      styled(Style::accent, greeting->value_or("-")),
-                      styled(Style::accent, std::to_string(visits->value_or(0))),
-                      styled(Style::accent, fmt::format("{}", fmt::join(*fruit, ","))),
-                      styled(Style::accent, fmt::format("{}", fmt::join(*draft, " | ")))));
+      print_line(fmt::format("   {:>5}  greeting={}  visits={}  fruit={}", nodes_[node].name,
+                             styled(Style::accent, greeting->value_or("-")),
+                             styled(Style::accent, std::to_string(visits->value_or(0))),
+                             styled(Style::accent, fmt::format("{}", fmt::join(*fruit, ",")))));
     }
     return true;
   }
