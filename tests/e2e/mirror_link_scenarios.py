@@ -29,8 +29,9 @@ def hub_and_edge(lab, *flags):
 
 @contextlib.contextmanager
 def mirror_over(lab, link, edge, hub, *options):
-    with relay(addresses(hub), link.pass_on) as address, Service(lab, "-n", addresses(edge), "mirror", "--hub", address, *options) as mirror:
-        yield mirror
+    with relay(addresses(hub), link.pass_on) as address:
+        with Service(lab, "-n", addresses(edge), "mirror", "--hub", address, *options) as mirror:
+            yield mirror
 
 
 @contextlib.contextmanager
@@ -95,8 +96,9 @@ def scenario_link_that_keeps_breaking(lab):
             *(("SET", f"catalog:{number}", text(1000)) for number in range(200)))  # fmt: skip
     run_all(edge, *(("XADD", "shop:x", "*", "f", text(200)) for _ in range(1000)))
     with mirror_over(lab, FlappingLink(2, 0.01, 50_000), edge, hub, *BOTH):
-        eventually(lambda: (ask(edge, "HLEN", "catalog:h"), len(ask(edge, "KEYS", "catalog:*")), ask(hub, "XLEN", "shop:x")) == (1000, 201, 1000),
-                   "all arrive", seconds=180, step=0.5)  # fmt: skip
+        eventually(lambda: ask(hub, "XLEN", "shop:x") == 1000, "the stream arrives", seconds=180, step=0.5)
+        eventually(lambda: len(ask(edge, "KEYS", "catalog:*")) == 201, "the catalog arrives", seconds=180, step=0.5)
+        eventually(lambda: ask(edge, "HLEN", "catalog:h") == 1000, "the hash arrives", seconds=180, step=0.5)
 
 
 def scenario_busy_hub(lab):
@@ -128,7 +130,7 @@ def scenario_frozen_hub_node(lab):
 
 
 def scenario_changes_do_not_resend_keys(lab):
-    """a changed element or TTL of a large hash, set, sorted set or stream, or a write to its copy, moves only that; then the link is quiet"""
+    """a changed element or TTL of a large collection, or a write to its copy, moves only that; then the link is quiet"""
     hub, edge = hub_and_edge(lab)
     owners = (hub, edge, "catalog:"), (edge, hub, "shop:")
     for owner, _, prefix in owners:
@@ -179,7 +181,8 @@ def scenario_hour_of_clock_skew(lab):
     hub, edge = lab.node("hub", *RETENTION), lab.prepare("edge", *RETENTION)
     edge.environment = clock_off(-3600)
     owners = (hub, edge.start(), "catalog:"), (edge, hub, "shop:")
-    lines = "SET @s 1 EX 600", "HSET @h a 1 b 2", "HEXPIRE @h 600 FIELDS 1 a", "XADD @x * f 1", "EXPIRE @x 600", "RPUSH @l a", "EXPIRE @l 600"
+    lines = ["SET @s 1 EX 600", "HSET @h a 1 b 2", "HEXPIRE @h 600 FIELDS 1 a", "XADD @x * f 1", "EXPIRE @x 600", "RPUSH @l a",
+             "EXPIRE @l 600"]  # fmt: skip
     link = SlowLink(0)
 
     def write(name):

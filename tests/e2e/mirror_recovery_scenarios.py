@@ -152,7 +152,8 @@ def scenario_restore_beyond_the_retention(lab):
     """if the hub no longer knows the later uploads, --adopt refuses, and its advice keeps them"""
     hub, edge = mirrored_pair(lab, "--log-budget", "1", "--checkpoint-bytes", "4096")
     cursor = ask(hub, "CRDT.CHANGES", "NOW")[0]
-    eventually(lambda: run_all(hub, ("SET", "filler", "x" * 5000)) and ask(hub, "CRDT.CHANGES", cursor)[0] == b"-", "the log is cut", step=0.2)
+    eventually(lambda: run_all(hub, ("SET", "filler", "x" * 5000)) and ask(hub, "CRDT.CHANGES", cursor)[0] == b"-",
+               "the cursor expires", step=0.2)  # fmt: skip
     suffer(edge, "older disk")
     refused = once(edge, hub, "--up", "shop:", "--adopt")
     check_equal((refused.returncode, keys_of(hub, "shop:")), (7, NEW), "exit code, and the keys of the hub")
@@ -241,7 +242,9 @@ def scenario_consumer_groups_stay(lab):
         run_all(edge, change)
         check_equal(once(edge, hub, "--up", "shop:").returncode, 0, f"exit code after {change}")
         read = ask(hub, "XREADGROUP", "GROUP", "workers", "w", "STREAMS", "shop:requests", ">")
-        check_equal((ask(hub, "XLEN", "shop:requests"), len(read[0][1]) if isinstance(read, list) else 0), (entries, entries), f"entries after {change}")
+        delivered = len(read[0][1]) if isinstance(read, list) else 0
+        check_equal((ask(hub, "XLEN", "shop:requests"), delivered, len(ask(hub, "XINFO", "GROUPS", "shop:requests")[0]) > 1),
+                    (entries, entries, True), f"entries, delivered entries and the group after {change}")  # fmt: skip
 
 
 def scenario_concurrent_values(lab):
