@@ -5,6 +5,7 @@
 #include <variant>
 #include <vector>
 
+#include "common/try.h"
 #include "crdt/entry_format.h"
 #include "crdt/total_codec.h"
 
@@ -55,42 +56,37 @@ class EntryParser {
 
   std::expected<ParsedEntry, EntryError> parse() {
     ParsedEntry parsed = begin_parsing(origin_, stream_);
-    if (const auto done = parse_into(parsed); !done) {
-      return std::unexpected(done.error());
-    }
+    TRY(parse_into(parsed));
     return parsed;
   }
 
   // `parsed` has the origin and the dependencies of the stream. All else is replaced.
   std::expected<void, EntryError> parse_into(ParsedEntry& parsed) {
-    const auto header = read_header(in_);
-    if (!header) {
-      return std::unexpected(header.error());
-    }
+    const auto header = TRY(read_header(in_));
     Entry& entry = parsed.entry;
     entry.first = stream_.n + 1;
-    entry.hlc = header->hlc;
+    entry.hlc = header.hlc;
     for (std::uint64_t defines = in_.count(); defines > 0 && in_.ok(); --defines) {
       defined_.push_back(read_origin(in_));
     }
-    if (header->op_count > UINT64_MAX - stream_.n) {
+    if (header.op_count > UINT64_MAX - stream_.n) {
       in_.fail();
     }
-    read_deps(*header, parsed);
+    read_deps(header, parsed);
     entry.op_id.reset();
     entry.outcome.clear();
-    if ((header->flags & has_op_id) != 0) {
+    if ((header.flags & has_op_id) != 0) {
       entry.op_id.emplace();
       entry.op_id->session = in_.be<std::uint64_t>();
       entry.op_id->sequence = in_.varint();
       entry.outcome = in_.bytes();
     }
-    if ((header->flags & has_extensions) != 0 && !read_extensions()) {
+    if ((header.flags & has_extensions) != 0 && !read_extensions()) {
       return std::unexpected(in_.ok() ? EntryError::unknown_critical : EntryError::damaged);
     }
     entry.ops.clear();
-    entry.ops.reserve(static_cast<std::size_t>(header->op_count));
-    for (std::uint64_t i = 0; i < header->op_count && in_.ok(); ++i) {
+    entry.ops.reserve(static_cast<std::size_t>(header.op_count));
+    for (std::uint64_t i = 0; i < header.op_count && in_.ok(); ++i) {
       const Op* const previous = i == 0 ? nullptr : &entry.ops.back();
       read_op(previous, entry.ops.emplace_back());
       if (!possible(entry, entry.ops.back().change, entry.dot(static_cast<std::size_t>(i))) &&
@@ -108,10 +104,10 @@ class EntryParser {
     if (unknown_op_) {
       return std::unexpected(EntryError::unknown_critical);
     }
-    const bool all_used = used_ == defined_.size() || (header->flags & has_extensions) != 0 ||
+    const bool all_used = used_ == defined_.size() || (header.flags & has_extensions) != 0 ||
                           dictionary_ != Dictionary::exact;
     const bool seal_alone =
-        header->op_count == 1 || !std::ranges::any_of(entry.ops, [](const Op& op) {
+        header.op_count == 1 || !std::ranges::any_of(entry.ops, [](const Op& op) {
           return std::holds_alternative<Seal>(op.change);
         });
     if (!in_.complete() || !all_used || !seal_alone) {
@@ -403,41 +399,29 @@ void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string
 
 std::expected<Entry, EntryError> decode_entry(std::string_view bytes, const Origin& origin,
                                               OriginStream& stream) {
-  auto parsed = parse_entry(bytes, origin, stream);
-  if (!parsed) {
-    return std::unexpected(parsed.error());
-  }
-  advance_stream(stream, *parsed, bytes);
-  return std::move(parsed->entry);
+  auto parsed = TRY(parse_entry(bytes, origin, stream));
+  advance_stream(stream, parsed, bytes);
+  return std::move(parsed.entry);
 }
 
 std::expected<Entry, EntryError> decode_past_entry(std::string_view bytes, const Origin& origin,
                                                    OriginStream& before) {
-  auto parsed = EntryParser(bytes, origin, before, EntryParser::Dictionary::grown).parse();
-  if (!parsed) {
-    return std::unexpected(parsed.error());
-  }
-  parsed->defined.clear();
-  advance_stream(before, *parsed, bytes);
-  return std::move(parsed->entry);
+  auto parsed = TRY(EntryParser(bytes, origin, before, EntryParser::Dictionary::grown).parse());
+  parsed.defined.clear();
+  advance_stream(before, parsed, bytes);
+  return std::move(parsed.entry);
 }
 
 std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes) {
   const OriginStream none;
-  auto parsed = EntryParser(bytes, {}, none, EntryParser::Dictionary::unknown).parse();
-  if (!parsed) {
-    return std::unexpected(parsed.error());
-  }
-  return std::move(parsed->entry.ops);
+  auto parsed = TRY(EntryParser(bytes, {}, none, EntryParser::Dictionary::unknown).parse());
+  return std::move(parsed.entry.ops);
 }
 
 std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes) {
   ByteReader in(bytes);
-  const auto header = read_header(in);
-  if (!header) {
-    return std::unexpected(header.error());
-  }
-  return header->op_count;
+  const auto header = TRY(read_header(in));
+  return header.op_count;
 }
 
 std::optional<EntryTarget> entry_target(std::string_view bytes) {

@@ -76,8 +76,10 @@ KVCTL_FOLDERS = {
     "redis": ["os"],
     "os": [],
 }
+EVERYWHERE = ["common/check.h", "common/try.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
+    ("common/", ["common/"]),
     ("crdt/", ["crdt/"]),
     ("storage/disk/", ["crdt/", "wire/file/", "storage/store.h", "storage/disk/"]),
     ("storage/rocksdb/", ["crdt/", "storage/"]),
@@ -152,7 +154,7 @@ IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|sem
 # Third-party headers that crdt/ may see; headers without a slash or suffix are the standard library's.
 CRDT_MAY_SEE = r"boost/container/|xxhash\.h$|[a-z0-9_]+$|std[a-z]+\.h$"
 
-FOLDERS = ("crdt/", "storage/", "wire/", "server/", "client/", "bench/", "tests/")
+FOLDERS = ("common/", "crdt/", "storage/", "wire/", "server/", "client/", "bench/", "tests/")
 INCLUDE = re.compile(r'\s*#\s*include\s*([<"])([^>"]+)[>"]')
 
 
@@ -175,7 +177,7 @@ def broken_rule(file, quoted, included):
         return "crdt/ sees the standard library, boost/container and xxhash only"
     if starts(included, FOLDERS):
         allowed = next(allowed for prefix, allowed in BORDERS if file.startswith(prefix))
-        if not starts(included, allowed):
+        if not starts(included, [*allowed, *EVERYWHERE]):
             return f"may include only {', '.join(allowed)}"
         if included.startswith("storage/rocksdb/") and not starts(file, ROCKSDB_STORE_USERS):
             return f"only {', '.join(ROCKSDB_STORE_USERS)} may include storage/rocksdb/"

@@ -6,6 +6,7 @@
 
 #include "client/src/client_thread.h"
 #include "client/src/pipelines.h"
+#include "common/try.h"
 
 namespace starling {
 
@@ -37,11 +38,8 @@ Result<Reply> Client::execute(std::vector<Command> commands, const CallOptions& 
 }
 
 Result<BatchReply> Client::run(const Batch& batch, const CallOptions& options) {
-  auto reply = execute(batch.commands(), options);
-  if (!reply) {
-    return std::unexpected(std::move(reply.error()));
-  }
-  return BatchReply(std::move(*reply));
+  auto reply = TRY(execute(batch.commands(), options));
+  return BatchReply(std::move(reply));
 }
 
 Result<std::int64_t> Client::publish(std::string channel, std::string text) {
@@ -55,11 +53,8 @@ Result<std::int64_t> Client::wait_for_replicas(std::size_t replicas,
   std::int64_t least = std::numeric_limits<std::int64_t>::max();
   for (Command& wait : replica_waits(dispatcher, replicas, timeout)) {
     auto count =
-        call<FromRedis<std::int64_t>>(std::move(wait), replica_wait_call(dispatcher, timeout));
-    if (!count) {
-      return count;
-    }
-    least = std::min(least, *count);
+        TRY(call<FromRedis<std::int64_t>>(std::move(wait), replica_wait_call(dispatcher, timeout)));
+    least = std::min(least, count);
   }
   return least;
 }

@@ -2,6 +2,8 @@
 
 #include <starling/command.h>
 
+#include "common/try.h"
+
 namespace starling {
 namespace {
 
@@ -56,20 +58,14 @@ std::string_view name(ErrorCode code) {
 
 template <>
 Result<void> decode<void>(Value value) {
-  auto done = take<Done>(value);
-  if (!done) {
-    return std::unexpected(std::move(done.error()));
-  }
+  TRY(take<Done>(value));
   return {};
 }
 
 template <>
 Result<bool> decode<bool>(Value value) {
-  const auto number = take<std::int64_t>(value);
-  if (!number) {
-    return std::unexpected(number.error());
-  }
-  return *number != 0;
+  const auto number = TRY(take<std::int64_t>(value));
+  return number != 0;
 }
 
 template <>
@@ -87,24 +83,18 @@ Result<std::optional<std::string>> decode<std::optional<std::string>>(Value valu
   if (std::holds_alternative<std::monostate>(value)) {
     return std::optional<std::string>{};
   }
-  auto text = take<std::string>(value);
-  if (!text) {
-    return std::unexpected(std::move(text.error()));
-  }
-  return std::optional(std::move(*text));
+  auto text = TRY(take<std::string>(value));
+  return std::optional(std::move(text));
 }
 
 // A counter is a string that holds an integer.
 template <>
 Result<std::optional<std::int64_t>> decode<std::optional<std::int64_t>>(Value value) {
-  auto text = decode<std::optional<std::string>>(std::move(value));
+  auto text = TRY(decode<std::optional<std::string>>(std::move(value)));
   if (!text) {
-    return std::unexpected(std::move(text.error()));
-  }
-  if (!*text) {
     return std::optional<std::int64_t>{};
   }
-  const std::string& digits = **text;
+  const std::string& digits = *text;
   std::int64_t number = 0;
   const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
   if (error != std::errc{} || end != digits.data() + digits.size()) {
@@ -120,32 +110,25 @@ Result<std::vector<std::string>> decode<std::vector<std::string>>(Value value) {
 
 template <>
 Result<Fields> decode<Fields>(Value value) {
-  auto list = take<std::vector<std::string>>(value);
-  if (!list) {
-    return std::unexpected(std::move(list.error()));
-  }
-  if (list->size() % 2 != 0) {
+  auto list = TRY(take<std::vector<std::string>>(value));
+  if (list.size() % 2 != 0) {
     return std::unexpected(Error{ErrorCode::protocol, "a field without a value in the answer"});
   }
   Fields fields;
-  for (std::size_t i = 0; i < list->size(); i += 2) {
-    fields.emplace(std::move((*list)[i]), std::move((*list)[i + 1]));
+  for (std::size_t i = 0; i < list.size(); i += 2) {
+    fields.emplace(std::move(list[i]), std::move(list[i + 1]));
   }
   return fields;
 }
 
 template <>
 Result<Page> decode<Page>(Value value) {
-  auto list = take<std::vector<std::string>>(value);
-  if (!list) {
-    return std::unexpected(std::move(list.error()));
-  }
-  if (list->empty()) {
+  auto list = TRY(take<std::vector<std::string>>(value));
+  if (list.empty()) {
     return std::unexpected(Error{ErrorCode::protocol, "a page without a cursor in the answer"});
   }
-  Page page{.cursor = std::move(list->front()), .items = {}};
-  page.items.assign(std::make_move_iterator(list->begin() + 1),
-                    std::make_move_iterator(list->end()));
+  Page page{.cursor = std::move(list.front()), .items = {}};
+  page.items.assign(std::make_move_iterator(list.begin() + 1), std::make_move_iterator(list.end()));
   return page;
 }
 

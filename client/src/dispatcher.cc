@@ -10,6 +10,7 @@
 
 #include "client/src/convert.h"
 #include "client/src/session_calls.h"
+#include "common/try.h"
 
 namespace starling {
 namespace {
@@ -287,11 +288,9 @@ Result<Dispatcher::TargetPtr> Dispatcher::target_of(const Call& call) {
   if (!is_routing()) {
     return seed_;
   }
-  const auto slot = position ? std::optional(position->slot()) : slot_of(call.request.commands);
-  if (!slot) {
-    return std::unexpected(slot.error());
-  }
-  const auto wanted = call.slot ? call.slot : *slot;
+  const auto slot =
+      TRY(position ? std::optional(position->slot()) : slot_of(call.request.commands));
+  const auto wanted = call.slot ? call.slot : slot;
   auto owner = wanted ? owner_of(*wanted) : seed_;
   // A shard may have claimed the slot since, so a node has to refuse the call first.
   return owner || call.redirections > 0 ? owner : seed_;

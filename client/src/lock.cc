@@ -7,6 +7,7 @@
 
 #include "client/src/client_thread.h"
 #include "client/src/lease.h"
+#include "common/try.h"
 
 namespace starling {
 
@@ -19,12 +20,9 @@ std::stop_token BasicLock::stop_token() const {
 }
 
 Result<Lock> Client::lock(std::string key, LockOptions options) {
-  auto lease = thread_->run_and_wait(
-      Lease::acquire(thread_->dispatcher(), std::move(key), std::move(options)));
-  if (!lease) {
-    return std::unexpected(std::move(lease.error()));
-  }
-  return Lock(std::move(*lease));
+  auto lease = TRY(thread_->run_and_wait(
+      Lease::acquire(thread_->dispatcher(), std::move(key), std::move(options))));
+  return Lock(std::move(lease));
 }
 
 Lock::~Lock() { std::ignore = release(); }
@@ -41,11 +39,8 @@ Result<bool> Lock::release() {
                [promise = std::move(promise)](Result<Reply> result) mutable {
                  promise.set_value(std::move(result));
                });
-  const auto reply = future.get();
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
-  return Decoder<FromRedis<bool>>::decode_value(reply->values.front());
+  const auto reply = TRY(future.get());
+  return Decoder<FromRedis<bool>>::decode_value(reply.values.front());
 }
 
 }  // namespace starling

@@ -9,6 +9,7 @@
 #include <starling/redis_reply.h>
 
 #include "client/src/pipelines.h"
+#include "common/try.h"
 #include "wire/resp/reply_token.h"
 
 namespace starling {
@@ -84,11 +85,8 @@ Result<std::optional<T>> optional(RedisReply reply) {
   if (reply.is_nil()) {
     return std::optional<T>{};
   }
-  auto value = convert_reply<T>(std::move(reply));
-  if (!value) {
-    return std::unexpected(std::move(value.error()));
-  }
-  return std::optional(std::move(*value));
+  auto value = TRY(convert_reply<T>(std::move(reply)));
+  return std::optional(std::move(value));
 }
 
 }  // namespace
@@ -145,22 +143,16 @@ Result<bool> convert_reply<bool>(RedisReply reply) {
   if (reply.is_nil() || reply.text() == "OK") {  // of a write with a condition
     return !reply.is_nil();
   }
-  const auto number = take<std::int64_t>(reply);
-  if (!number) {
-    return std::unexpected(number.error());
-  }
-  return *number != 0;
+  const auto number = TRY(take<std::int64_t>(reply));
+  return number != 0;
 }
 
 template <>
 Result<double> convert_reply<double>(RedisReply reply) {
-  const auto text = take<std::string>(reply);
-  if (!text) {
-    return std::unexpected(text.error());
-  }
+  const auto text = TRY(take<std::string>(reply));
   double number = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), number);
-  if (error != std::errc{} || end != text->data() + text->size()) {
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc{} || end != text.data() + text.size()) {
     return std::unexpected(another_shape());
   }
   return number;
@@ -181,26 +173,17 @@ Result<std::optional<std::string>> convert_reply<std::optional<std::string>>(Red
   if (reply.is_nil()) {
     return std::optional<std::string>{};
   }
-  auto text = take<std::string>(reply);
-  if (!text) {
-    return std::unexpected(std::move(text.error()));
-  }
-  return std::optional(std::move(*text));
+  auto text = TRY(take<std::string>(reply));
+  return std::optional(std::move(text));
 }
 
 template <>
 Result<std::vector<std::string>> convert_reply<std::vector<std::string>>(RedisReply reply) {
   std::vector<std::string> texts;
-  auto list = take<std::vector<RedisReply>>(reply);
-  if (!list) {
-    return std::unexpected(std::move(list.error()));
-  }
-  for (RedisReply& part : *list) {
-    auto text = take<std::string>(part);
-    if (!text) {
-      return std::unexpected(std::move(text.error()));
-    }
-    texts.push_back(std::move(*text));
+  auto list = TRY(take<std::vector<RedisReply>>(reply));
+  for (RedisReply& part : list) {
+    auto text = TRY(take<std::string>(part));
+    texts.push_back(std::move(text));
   }
   return texts;
 }
@@ -208,16 +191,13 @@ Result<std::vector<std::string>> convert_reply<std::vector<std::string>>(RedisRe
 template <>
 Result<std::vector<ScoredMember>> convert_reply<std::vector<ScoredMember>>(RedisReply reply) {
   std::vector<ScoredMember> members;
-  auto list = take<std::vector<RedisReply>>(reply);
-  if (!list) {
-    return std::unexpected(std::move(list.error()));
-  }
-  if (list->size() % 2 != 0) {
+  auto list = TRY(take<std::vector<RedisReply>>(reply));
+  if (list.size() % 2 != 0) {
     return std::unexpected(another_shape());
   }
-  for (std::size_t i = 0; i < list->size(); i += 2) {
-    auto member = take<std::string>((*list)[i]);
-    const auto score = convert_reply<double>(std::move((*list)[i + 1]));
+  for (std::size_t i = 0; i < list.size(); i += 2) {
+    auto member = take<std::string>(list[i]);
+    const auto score = convert_reply<double>(std::move(list[i + 1]));
     if (!member || !score) {
       return std::unexpected(another_shape());
     }
@@ -229,11 +209,8 @@ Result<std::vector<ScoredMember>> convert_reply<std::vector<ScoredMember>>(Redis
 template <>
 Result<std::optional<std::chrono::milliseconds>>
 convert_reply<std::optional<std::chrono::milliseconds>>(RedisReply reply) {
-  const auto left = take<std::int64_t>(reply);
-  if (!left) {
-    return std::unexpected(left.error());
-  }
-  return *left < 0 ? std::nullopt : std::optional(std::chrono::milliseconds(*left));
+  const auto left = TRY(take<std::int64_t>(reply));
+  return left < 0 ? std::nullopt : std::optional(std::chrono::milliseconds(left));
 }
 
 }  // namespace starling

@@ -5,6 +5,8 @@
 
 #include <starling/stream.h>
 
+#include "common/try.h"
+
 namespace starling {
 namespace {
 
@@ -61,11 +63,8 @@ Result<std::vector<T>> convert_each(RedisReply& reply, Result<T> (*convert)(Redi
     return reply.is_nil() ? Result<std::vector<T>>() : malformed_stream_reply();
   }
   for (RedisReply& part : *parts) {
-    auto one = convert(part);
-    if (!one) {
-      return std::unexpected(std::move(one.error()));
-    }
-    all.push_back(std::move(*one));
+    auto one = TRY(convert(part));
+    all.push_back(std::move(one));
   }
   return all;
 }
@@ -115,14 +114,11 @@ Result<ClaimedRecords> convert_reply<ClaimedRecords>(RedisReply reply) {
 
 // Nil, or [[key, entries]]
 Result<std::vector<StreamRecord>> Decoder<FromStreamRead>::decode_value(const Value& value) {
-  auto reply = parse_redis_reply(value);
-  if (!reply) {
-    return std::unexpected(std::move(reply.error()));
-  }
-  auto* const streams = parts_of(*reply, 1);
+  auto reply = TRY(parse_redis_reply(value));
+  auto* const streams = parts_of(reply, 1);
   auto* const stream = streams != nullptr ? parts_of(streams->front(), 2) : nullptr;
   if (stream == nullptr) {
-    return reply->is_nil() ? Result<std::vector<StreamRecord>>() : malformed_stream_reply();
+    return reply.is_nil() ? Result<std::vector<StreamRecord>>() : malformed_stream_reply();
   }
   return convert_each((*stream)[1], record_of);
 }

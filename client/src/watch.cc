@@ -6,6 +6,7 @@
 #include "client/src/client_thread.h"
 #include "client/src/feed_reader.h"
 #include "client/src/subscriber.h"
+#include "common/try.h"
 
 namespace starling {
 namespace {
@@ -62,10 +63,7 @@ void Watch::set_page_size(std::size_t changes) { reader_->set_page_size(changes)
 
 Result<Subscription> Client::subscribe(ChannelSet channels) {
   Subscription subscription(thread_beside(*thread_), std::move(channels));
-  const auto done = subscription.thread_->run_and_wait(subscription.subscriber_->subscribe());
-  if (!done) {
-    return std::unexpected(done.error());
-  }
+  TRY(subscription.thread_->run_and_wait(subscription.subscriber_->subscribe()));
   return subscription;
 }
 

@@ -11,6 +11,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include "common/try.h"
 #include "crdt/string.h"
 #include "server/config/config_file.h"
 #include "server/resp/slow_log.h"
@@ -555,11 +556,8 @@ std::expected<Config, std::string> configure(const std::vector<std::string>& arg
 
 std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args, const Host& host,
                                                    CheckFiles check_files) {
-  auto line = read_command_line(args);
-  if (!line) {
-    return std::unexpected(std::move(line.error()));
-  }
-  GivenValues given = std::move(*line);
+  auto line = TRY(read_command_line(args));
+  GivenValues given = std::move(line);
   const auto take = [&](const char* flag) {
     auto node = given.extract(flag);
     return node ? std::optional(std::move(node.mapped().text)) : std::nullopt;

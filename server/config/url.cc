@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/try.h"
+
 namespace starling::http {
 namespace {
 
@@ -33,11 +35,8 @@ std::expected<Url, std::string> parse_url(std::string_view text) {
   if (colon == std::string::npos || address.ends_with(']')) {
     address += url.tls ? ":443" : ":80";
   }
-  auto parsed = net::parse_address(address);
-  if (!parsed) {
-    return std::unexpected(std::move(parsed.error()));
-  }
-  url.address = std::move(*parsed);
+  auto parsed = TRY(net::parse_address(address));
+  url.address = std::move(parsed);
   return url;
 }
 

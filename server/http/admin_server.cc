@@ -15,6 +15,7 @@
 
 #include <netdb.h>
 
+#include "common/try.h"
 #include "server/http/daemons.h"
 #include "server/http/deadlines.h"
 #include "server/http/page_server.h"
@@ -227,9 +228,7 @@ std::expected<std::unique_ptr<AdminServer>, std::string> AdminServer::open(net::
                                                                            StatusBoard& board,
                                                                            Rejections& rejections) {
   auto impl = std::make_unique<Impl>(std::move(options), board, rejections);
-  if (auto started = impl->start(std::move(socket)); !started) {
-    return std::unexpected(started.error());
-  }
+  TRY(impl->start(std::move(socket)));
   return std::unique_ptr<AdminServer>(new AdminServer(std::move(impl)));
 }
 

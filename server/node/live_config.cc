@@ -3,6 +3,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/try.h"
 #include "server/config/config_rewrite.h"
 #include "server/node/setup.h"
 
@@ -45,12 +46,9 @@ void LiveConfig::reload() {
 
 std::expected<void, std::string> LiveConfig::set(const resp::Backend::NewOptions& options) {
   auto wanted =
-      configure(with_options(config_.given, options), {host_name(), system_memory_bytes_});
-  if (!wanted) {
-    return std::unexpected(wanted.error());
-  }
+      TRY(configure(with_options(config_.given, options), {host_name(), system_memory_bytes_}));
   unsaved_ = with_options(std::move(unsaved_), options);
-  adopt(std::move(*wanted));
+  adopt(std::move(wanted));
   return {};
 }
 

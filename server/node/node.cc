@@ -7,6 +7,7 @@
 
 #include <asio/steady_timer.hpp>
 
+#include "common/try.h"
 #include "server/node/admin_client.h"
 #include "server/node/config_reloader.h"
 #include "server/node/disk_workers.h"
@@ -219,9 +220,7 @@ Node::~Node() = default;
 
 std::expected<std::unique_ptr<Node>, std::string> Node::open(Config config, Log& log) {
   auto resources = std::make_unique<NodeResources>(std::move(config), log);
-  if (auto opened = resources->open(); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(resources->open());
   return std::unique_ptr<Node>(new Node(std::move(resources)));
 }
 

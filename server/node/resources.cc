@@ -1,5 +1,6 @@
 #include "server/node/resources.h"
 
+#include "common/try.h"
 #include "server/security/first_users.h"
 
 namespace starling {
@@ -8,9 +9,7 @@ namespace starling {
 std::expected<void, std::string> NodeResources::open() {
   for (const auto step : {&NodeResources::check_file_limit, &NodeResources::read_secrets,
                           &NodeResources::open_ports, &NodeResources::open_data}) {
-    if (auto done = (this->*step)(); !done) {
-      return done;
-    }
+    TRY((this->*step)());
   }
   return {};
 }
@@ -38,11 +37,8 @@ std::expected<void, std::string> NodeResources::read_secrets() {
     tls.emplace(std::move(*files));
   }
   if (!config.default_password_file.empty()) {
-    auto password = read_password_file(config.default_password_file);
-    if (!password) {
-      return std::unexpected(password.error());
-    }
-    default_password = std::move(*password);
+    auto password = TRY(read_password_file(config.default_password_file));
+    default_password = std::move(password);
   }
   for (const std::string& file : {config.default_password_file, config.acl_file}) {
     if (!file.empty() && is_open_to_others(file)) {
@@ -55,11 +51,8 @@ std::expected<void, std::string> NodeResources::read_secrets() {
 }
 
 std::expected<void, std::string> NodeResources::open_ports() {
-  auto bound = open_sockets(config);
-  if (!bound) {
-    return std::unexpected(bound.error());
-  }
-  sockets = std::move(*bound);
+  auto bound = TRY(open_sockets(config));
+  sockets = std::move(bound);
   ready_line = "ready name=" + config.name + " client=" + address_of(sockets.client) +
                " peer=" + address_of(sockets.peer) + " resp=" + address_of(sockets.resp) +
                " http=" + address_of(sockets.http);

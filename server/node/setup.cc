@@ -5,6 +5,7 @@
 #include <sys/random.h>
 #include <utility>
 
+#include "common/try.h"
 #include "server/resp/call.h"
 #include "server/runtime/host.h"
 
@@ -56,32 +57,18 @@ std::expected<Sockets, std::string> open_sockets(const Config& config) {
   const auto open = [](const std::optional<net::Address>& address, const char* flag,
                        std::optional<net::ListenSocket>& out) -> std::expected<void, std::string> {
     if (address) {
-      auto socket = net::listen_on(*address, flag);
-      if (!socket) {
-        return std::unexpected(socket.error());
-      }
-      out.emplace(std::move(*socket));
+      auto socket = TRY(net::listen_on(*address, flag));
+      out.emplace(std::move(socket));
     }
     return {};
   };
-  if (auto opened = open(config.client, "--client", sockets.client); !opened) {
-    return std::unexpected(opened.error());
-  }
-  if (auto opened = open(config.peer, "--peer", sockets.peer); !opened) {
-    return std::unexpected(opened.error());
-  }
-  if (auto opened = open(config.resp, "--resp", sockets.resp); !opened) {
-    return std::unexpected(opened.error());
-  }
-  if (auto opened = open(config.http, "--http", sockets.http); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(open(config.client, "--client", sockets.client));
+  TRY(open(config.peer, "--peer", sockets.peer));
+  TRY(open(config.resp, "--resp", sockets.resp));
+  TRY(open(config.http, "--http", sockets.http));
   if (!config.unix_socket.empty()) {
-    auto socket = net::listen_on_path(config.unix_socket, config.unix_socket_mode);
-    if (!socket) {
-      return std::unexpected(socket.error());
-    }
-    sockets.unix_socket.emplace(std::move(*socket));
+    auto socket = TRY(net::listen_on_path(config.unix_socket, config.unix_socket_mode));
+    sockets.unix_socket.emplace(std::move(socket));
   }
   return sockets;
 }

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::conversion_pipe {
@@ -73,9 +74,7 @@ Received receive_files(const fs::path& folder) {
     if (name->empty()) {
       return {};
     }
-    if (auto received = receive_file(folder / *name); !received) {
-      return received;
-    }
+    TRY(receive_file(folder / *name));
   }
 }
 

@@ -4,6 +4,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/try.h"
 #include "server/runtime/host.h"
 #include "wire/codec.h"
 
@@ -59,9 +60,7 @@ std::expected<TlsFiles, std::string> TlsFiles::open(const TlsConfig& config,
                                                     const std::string& cluster, bool joins,
                                                     Log& log, Rejections& rejections) {
   TlsFiles files(config, cluster, joins, log, rejections);
-  if (auto loaded = files.load(); !loaded) {
-    return std::unexpected(loaded.error());
-  }
+  TRY(files.load());
   if (!files.member_problem_.empty() || !files.is_signed_) {
     log.warning("other nodes may refuse the certificate of this node",
                 {{"reason", files.member_problem_.empty() ? "no CA in --tls-ca has signed it"
@@ -119,17 +118,14 @@ std::expected<void, std::string> TlsFiles::admit(const tls::Pems& pems, const tl
 
 std::expected<void, std::string> TlsFiles::load() {
   loaded_ = seen_ = stamps();
-  auto pems = tls::read_pems(config_.certificate, config_.key, config_.authority);
-  if (!pems) {
-    return std::unexpected(pems.error());
-  }
+  auto pems = TRY(tls::read_pems(config_.certificate, config_.key, config_.authority));
   const std::string files = config_.certificate + ", " + config_.key + ", " + config_.authority;
-  const auto own = tls::read_certificates(pems->certificate);
-  pems->certificate = tls::complete_chain(pems->certificate, pems->authority);
+  const auto own = tls::read_certificates(pems.certificate);
+  pems.certificate = tls::complete_chain(pems.certificate, pems.authority);
   const auto clients =
-      tls::Context::make(*pems, {.certificate = config_.clients, .resumption = true});
-  const auto peers = tls::Context::make(*pems, {.cluster = cluster_});
-  const auto authority = tls::read_certificates(pems->authority);
+      tls::Context::make(pems, {.certificate = config_.clients, .resumption = true});
+  const auto peers = tls::Context::make(pems, {.cluster = cluster_});
+  const auto authority = tls::read_certificates(pems.authority);
   if (!clients || !peers) {
     return std::unexpected(files + ": " + (!clients ? clients.error() : peers.error()));
   }
@@ -137,9 +133,7 @@ std::expected<void, std::string> TlsFiles::load() {
     return std::unexpected(!own ? config_.certificate + ": " + own.error()
                                 : config_.authority + ": " + authority.error());
   }
-  if (auto admitted = admit(*pems, *peers); !admitted) {
-    return admitted;
-  }
+  TRY(admit(pems, *peers));
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
   watched_.clear();
   for (const auto& [path, certificates] :
@@ -157,7 +151,7 @@ std::expected<void, std::string> TlsFiles::load() {
   rules_ = {.client = rules(*clients, Port::client, refusal_of_clients()),
             .resp = rules(*clients, Port::resp, refusal_of_redis_clients()),
             .peer = rules(*peers, Port::peer, refusal_of_peers()),
-            .pems = std::move(*pems)};
+            .pems = std::move(pems)};
   return {};
 }
 

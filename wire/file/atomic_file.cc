@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/try.h"
+
 namespace starling {
 namespace {
 
@@ -72,12 +74,9 @@ FileResult AtomicFile::commit() {
 }
 
 FileResult write_file_atomically(const std::string& path, std::string_view bytes, mode_t mode) {
-  auto file = AtomicFile::create(path, path + ".tmp", mode);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
-  const FileResult written = file->append(bytes);
-  return written ? file->commit() : written;
+  auto file = TRY(AtomicFile::create(path, path + ".tmp", mode));
+  const FileResult written = file.append(bytes);
+  return written ? file.commit() : written;
 }
 
 void remove_if_abandoned(const std::string& temporary) {

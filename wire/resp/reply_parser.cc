@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/try.h"
+
 namespace starling::resp {
 namespace {
 
@@ -28,17 +30,14 @@ std::optional<Reply> reply_of(const ReplyToken& token) {
 
 std::expected<Reply, ReplyError> ReplyParser::parse(std::string_view& input) {
   while (true) {
-    const auto token = take_token(input);
-    if (!token) {
-      return std::unexpected(token.error());
-    }
-    auto value = reply_of(*token);
-    const bool opens_list = token->type == ReplyToken::Type::array && token->number > 0;
-    if (!value || (opens_list && (open_.size() == max_depth || token->number > max_parts))) {
+    const auto token = TRY(take_token(input));
+    auto value = reply_of(token);
+    const bool opens_list = token.type == ReplyToken::Type::array && token.number > 0;
+    if (!value || (opens_list && (open_.size() == max_depth || token.number > max_parts))) {
       return std::unexpected(ReplyError::malformed);
     }
     if (opens_list) {
-      open_.push_back({.reply = std::move(*value), .missing = token->number});
+      open_.push_back({.reply = std::move(*value), .missing = token.number});
     } else if (auto whole = add(std::move(*value))) {
       return std::move(*whole);
     }

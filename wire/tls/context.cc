@@ -12,6 +12,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "common/try.h"
 #include "wire/tls/openssl.h"
 
 namespace starling::tls {
@@ -183,11 +184,8 @@ std::expected<Pems, std::string> read_pems(const std::string& certificate, const
   for (const auto& [path, text] :
        {std::pair{&certificate, &pems.certificate}, std::pair{&key, &pems.key},
         std::pair{&authority, &pems.authority}}) {
-    auto found = read_pem(*path);
-    if (!found) {
-      return std::unexpected(found.error());
-    }
-    *text = std::move(*found);
+    auto found = TRY(read_pem(*path));
+    *text = std::move(found);
   }
   return pems;
 }
@@ -200,14 +198,10 @@ std::expected<Context, std::string> Context::make(const Pems& pems, const Rules&
   }
   apply(context.get(), rules);
   if (!pems.certificate.empty() || !pems.key.empty()) {
-    if (auto used = use_certificate(context.get(), pems); !used) {
-      return std::unexpected(used.error());
-    }
+    TRY(use_certificate(context.get(), pems));
   }
   if (rules.certificate != Ask::never) {
-    if (auto used = use_authority(context.get(), pems.authority); !used) {
-      return std::unexpected(used.error());
-    }
+    TRY(use_authority(context.get(), pems.authority));
   }
   return Context(std::move(context), rules.cluster);
 }

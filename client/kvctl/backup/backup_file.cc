@@ -15,6 +15,7 @@
 #include "client/kvctl/backup/directory.h"
 #include "client/kvctl/os/random_id.h"
 #include "client/kvctl/os/temporary_file.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -86,11 +87,8 @@ FileProblem corrupt_block(const std::string& path, const IndexEntry& entry, std:
 
 // The error is the end of a sentence.
 std::expected<Block, std::string> block_in(std::string_view section, const IndexEntry& entry) {
-  const auto content = decode_section(Section::block, section);
-  if (!content) {
-    return std::unexpected(content.error());
-  }
-  auto block = decode_block(*content);
+  const auto content = TRY(decode_section(Section::block, section));
+  auto block = decode_block(content);
   if (!block || block->head != entry.head) {
     return std::unexpected("it does not match the index");
   }
@@ -145,15 +143,12 @@ bool is_backup(const std::string& path) {
 
 FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& wanted,
                                                                Content content) {
-  const auto place = place_for_backup(wanted);
-  if (!place) {
-    return std::unexpected(place.error());
-  }
-  auto file = PartialFile::create(*place, S_IRUSR | S_IWUSR);  // it holds the users' data
-  const std::string partial = partial_name(*place);
+  const auto place = TRY(place_for_backup(wanted));
+  auto file = PartialFile::create(place, S_IRUSR | S_IWUSR);  // it holds the users' data
+  const std::string partial = partial_name(place);
   if (!file && file.error() == EEXIST) {
     return std::unexpected(FileProblem{
-        .what = "another kvctl writes a backup to " + *place,
+        .what = "another kvctl writes a backup to " + place,
         .where = partial,
         .cause = {},
         .advice = "wait until it finishes, or choose another name; if none is running, delete " +
@@ -163,9 +158,7 @@ FileResult<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string
     return std::unexpected(system_problem("write", partial, file.error()));
   }
   std::unique_ptr<BackupWriter> writer(new BackupWriter(std::move(*file)));
-  if (auto begun = writer->write(first_line(content)); !begun) {
-    return std::unexpected(begun.error());
-  }
+  TRY(writer->write(first_line(content)));
   return writer;
 }
 
@@ -216,9 +209,7 @@ FileResult<void> BackupWriter::write(std::string_view bytes) {
 
 FileResult<BackupWriter::Place> BackupWriter::add_block(std::string_view block) {
   const Place place{bytes_, block.size() + section_extra};
-  if (auto written = write(encode_section(Section::block, block)); !written) {
-    return std::unexpected(written.error());
-  }
+  TRY(write(encode_section(Section::block, block)));
   return place;
 }
 
@@ -230,9 +221,7 @@ FileResult<void> BackupWriter::write_end(const Index& index) {
 }
 
 FileResult<void> BackupWriter::finish(const Index& index) {
-  if (auto written = write_end(index); !written) {
-    return written;
-  }
+  TRY(write_end(index));
   if (!file_.finish()) {
     return std::unexpected(problem_of_write());
   }
@@ -240,15 +229,13 @@ FileResult<void> BackupWriter::finish(const Index& index) {
 }
 
 FileResult<Backup> BackupWriter::read_back(const Index& index, std::string path) {
-  if (auto written = write_end(index); !written) {
-    return std::unexpected(written.error());
-  }
+  TRY(write_end(index));
   const int own = ::fcntl(file_.descriptor(), F_DUPFD_CLOEXEC, 0);
   if (own < 0) {
     return std::unexpected(system_problem("read", file_.path()));
   }
-  auto file = BackupFile::open(std::move(path), std::make_unique<OpenFile>(own, bytes_));
-  return file ? FileResult<Backup>(Backup(std::move(*file))) : std::unexpected(file.error());
+  auto file = TRY(BackupFile::open(std::move(path), std::make_unique<OpenFile>(own, bytes_)));
+  return FileResult<Backup>(Backup(std::move(file)));
 }
 
 // ---------------------------------------------------------------- reading
@@ -334,26 +321,19 @@ FileResult<void> BackupFile::check(const IndexEntry& entry) const {
 
 FileResult<void> Backup::check_blocks() const {
   for (const IndexEntry& entry : index().blocks) {
-    if (auto checked = files_[static_cast<std::size_t>(entry.file)].check(entry); !checked) {
-      return checked;
-    }
+    TRY(files_[static_cast<std::size_t>(entry.file)].check(entry));
   }
   return {};
 }
 
 FileResult<Backup> Backup::open(const std::string& path) {
   std::error_code ignored;
-  const auto chosen = std::filesystem::is_directory(path, ignored) ? newest_backup(path)
-                                                                   : FileResult<std::string>(path);
-  if (!chosen) {
-    return std::unexpected(chosen.error());
-  }
-  const std::string& name = *chosen;
-  auto file = BackupFile::open(name);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
-  Backup backup(std::move(*file));
+  const auto chosen =
+      TRY(std::filesystem::is_directory(path, ignored) ? newest_backup(path)
+                                                       : FileResult<std::string>(path));
+  const std::string& name = chosen;
+  auto file = TRY(BackupFile::open(name));
+  Backup backup(std::move(file));
   const std::vector<NeededFile> needs = backup.index().needs;  // `files_` grows
   for (const NeededFile& needed : needs) {
     const std::string needed_path = path_beside(name, needed.name);

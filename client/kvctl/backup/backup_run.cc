@@ -13,6 +13,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -32,9 +33,9 @@ std::optional<Error> refusal_of_reads(NodeQueries& node) {
 
 // Checks the backup with all files that it needs. An increment would inherit their corruption.
 FileResult<BackupFile> open_if_valid(const std::string& path) {
-  const auto whole = Backup::open(path);
-  const auto checked = whole ? whole->check_blocks() : std::unexpected(whole.error());
-  return checked ? BackupFile::open(path) : std::unexpected(checked.error());
+  const auto whole = TRY(Backup::open(path));
+  TRY(whole.check_blocks());
+  return BackupFile::open(path);
 }
 
 // In a directory a frozen state would count as the newest backup, and push out the good ones.

@@ -8,6 +8,7 @@
 
 #include "client/kvctl/backup/reading.h"
 #include "client/kvctl/base/node_redis.h"
+#include "common/try.h"
 #include "wire/rdb/payload.h"
 
 namespace starling::backup {
@@ -57,23 +58,17 @@ Result<ClusterChanges> ClusterData::compare(const std::vector<std::string>& reco
 }
 
 Result<void> ClusterData::compare_record(const ObjectRecord& record) {
-  const auto missing = missing_fields(record);
-  if (!missing) {
-    return std::unexpected(missing.error());
-  }
-  if (wants_default_user_ && record.key == users_key && !missing->contains("default") &&
+  const auto missing = TRY(missing_fields(record));
+  if (wants_default_user_ && record.key == users_key && !missing.contains("default") &&
       !texts_of_field(record, "default").empty()) {
     changes_.warnings.emplace_back(
         "--default-user changes nothing: the default user has been set or restored in this "
         "cluster");
   }
   std::set<std::string_view> harmful;
-  for (const std::string_view name : *missing) {
-    const auto admitted = admit(record, std::string(name));
+  for (const std::string_view name : missing) {
+    const auto admitted = TRY(admit(record, std::string(name)));
     if (!admitted) {
-      return std::unexpected(admitted.error());
-    }
-    if (!*admitted) {
       harmful.insert(name);
     }
   }
@@ -97,13 +92,10 @@ Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecor
                         .args = {bytes_of_record(field)},
                         .number = 1});
   }
-  const auto reply = node_.ask(std::move(commands));
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
+  const auto reply = TRY(node_.ask(std::move(commands)));
   std::set<std::string_view> names;
-  for (std::size_t i = 0; i < reply->values.size(); ++i) {
-    if (reply->values[i] == Value(std::int64_t{1})) {
+  for (std::size_t i = 0; i < reply.values.size(); ++i) {
+    if (reply.values[i] == Value(std::int64_t{1})) {
       names.insert(record.items.at(i * items_per_field));
     }
   }
@@ -163,11 +155,8 @@ std::string ClusterData::try_library(std::string_view code) {
 Result<bool> ClusterData::admit_user(const std::string& name,
                                      const std::vector<std::string_view>& texts) {
   if (name == "default") {
-    const auto is_in_use = wants_default_user_ ? Result<bool>(false) : has_keys_();
-    if (!is_in_use) {
-      return std::unexpected(is_in_use.error());
-    }
-    if (*is_in_use) {
+    const auto is_in_use = TRY(wants_default_user_ ? Result<bool>(false) : has_keys_());
+    if (is_in_use) {
       changes_.warnings.emplace_back(
           "the default user stays open to clients without a password, because the cluster has "
           "keys; --default-user restores the one in the backup");

@@ -9,6 +9,7 @@
 #include "client/kvctl/backup/new_backup.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/child_process.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -20,11 +21,8 @@ class Conversion {
   Conversion(const Backup& backup, ChildProcess& kvd) : backup_(backup), kvd_(kvd) {}
 
   FileResult<Backup> run() {
-    auto writer = BackupWriter::create_temporary();
-    if (!writer) {
-      return std::unexpected(writer.error());
-    }
-    NewBackup records(**writer, nullptr);
+    auto writer = TRY(BackupWriter::create_temporary());
+    NewBackup records(*writer, nullptr);
     Index& index = records.index();
     const Index& original = backup_.index();
     index.cluster = original.cluster;
@@ -33,12 +31,9 @@ class Conversion {
     index.cut = original.cut;
     index.predecessors = original.predecessors;
     index.slots = original.slots;
-    const auto sent = send_files();
-    const auto done = sent ? receive_blocks(records) : sent;
-    if (!done) {
-      return std::unexpected(done.error());
-    }
-    return (*writer)->read_back(index, backup_.file().path());
+    TRY(send_files());
+    TRY(receive_blocks(records));
+    return writer->read_back(index, backup_.file().path());
   }
 
  private:
@@ -58,12 +53,9 @@ class Conversion {
     for (const StateFile& file : index.files) {
       is_heard = is_heard && send_text(file.name) && send_size(file.size);
       for (const std::uint64_t end = sent + file.size; is_heard && sent < end; ++piece) {
-        const auto bytes = backup_.read(*piece);
-        if (!bytes) {
-          return std::unexpected(bytes.error());
-        }
-        is_heard = kvd_.send(*bytes);
-        sent += bytes->size();
+        const auto bytes = TRY(backup_.read(*piece));
+        is_heard = kvd_.send(bytes);
+        sent += bytes.size();
         progress.show(sent, 0, "unpacks");
       }
     }
@@ -89,11 +81,8 @@ class Conversion {
       if (!block) {
         return std::unexpected(failure_of_kvd());
       }
-      const auto entry = records.store(block->head, *bytes);
-      if (!entry) {
-        return std::unexpected(entry.error());
-      }
-      records.index().blocks.push_back(*entry);
+      const auto entry = TRY(records.store(block->head, *bytes));
+      records.index().blocks.push_back(entry);
       keys += block->head.keys;
       progress.show(keys, keys, "converts");
     }

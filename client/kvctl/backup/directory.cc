@@ -20,6 +20,8 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "common/try.h"
+
 namespace starling::backup {
 namespace {
 
@@ -151,9 +153,7 @@ FileResult<std::string> newest_backup(const std::string& directory) {
                       ? "`kvctl backup DIR` makes one"
                       : "no manifest covers all shards; restore the folder of each shard"});
   }
-  if (const auto checked = check_one_cluster(directory, found); !checked) {
-    return std::unexpected(checked.error());
-  }
+  TRY(check_one_cluster(directory, found));
   return found.back().path;
 }
 

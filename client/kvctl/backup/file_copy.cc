@@ -12,6 +12,7 @@
 #include "client/kvctl/backup/new_backup.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/pace.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -37,11 +38,8 @@ class FileCopy {
   }
 
   std::expected<Index, cli::Failure> run() {
-    const auto names = begin();
-    if (!names) {
-      return std::unexpected(names.error());
-    }
-    auto failure = copy_all(*names);
+    const auto names = TRY(begin());
+    auto failure = copy_all(names);
     if (!has_lost_folder_) {
       (void)node_.ask({query({folder_})});  // otherwise the node waits 30 s
     }
@@ -139,12 +137,9 @@ class FileCopy {
   FileResult<void> add(std::string_view piece) {
     const BlockHead head = head_of_piece(piece);
     const IndexEntry* const known = known_.see(head);
-    const auto entry =
-        known != nullptr ? backup_.reuse(*known) : backup_.store(head, encode_block({head, piece}));
-    if (!entry) {
-      return std::unexpected(entry.error());
-    }
-    backup_.index().blocks.push_back(*entry);
+    const auto entry = TRY(known != nullptr ? backup_.reuse(*known)
+                                            : backup_.store(head, encode_block({head, piece})));
+    backup_.index().blocks.push_back(entry);
     return {};
   }
 

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/directory.h"
+#include "common/try.h"
 #include "wire/file/atomic_file.h"
 
 namespace starling::backup {
@@ -111,15 +112,12 @@ FileResult<std::vector<std::string>> read_manifest(const std::string& path) {
   }
   shard::Slots missing = shard::Slots::all();
   for (const std::string& backup : *paths) {
-    const auto file = BackupFile::open(backup);
-    const auto slots = file ? slots_of(*file) : std::unexpected(file.error());
-    if (!slots) {
-      return std::unexpected(slots.error());
-    }
-    if (const shard::Slots twice = *slots - missing; !twice.empty()) {
+    const auto file = TRY(BackupFile::open(backup));
+    const auto slots = TRY(slots_of(file));
+    if (const shard::Slots twice = slots - missing; !twice.empty()) {
       return manifest_problem(path, "has two backups of the slots " + twice.text());
     }
-    missing = missing - *slots;
+    missing = missing - slots;
   }
   return missing.empty() ? paths
                          : manifest_problem(path, "has no backup of the slots " + missing.text());

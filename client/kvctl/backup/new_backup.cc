@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "client/kvctl/os/random_id.h"
+#include "common/try.h"
 
 namespace starling::backup {
 
@@ -12,11 +13,8 @@ NewBackup::NewBackup(BackupWriter& writer, const BackupFile* earlier)
 }
 
 FileResult<IndexEntry> NewBackup::store(const BlockHead& head, std::string_view block) {
-  const auto place = writer_.add_block(block);
-  if (!place) {
-    return std::unexpected(place.error());
-  }
-  return IndexEntry{head, 0, place->offset, place->size};
+  const auto place = TRY(writer_.add_block(block));
+  return IndexEntry{head, 0, place.offset, place.size};
 }
 
 IndexEntry NewBackup::reuse(const IndexEntry& of_earlier) {

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/directory.h"
+#include "common/try.h"
 
 namespace starling::backup {
 namespace {
@@ -54,16 +55,13 @@ std::set<std::string> without_needed(const std::set<std::string>& old,
 }  // namespace
 
 FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
-  const auto file = BackupFile::open(fresh);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
+  const auto file = TRY(BackupFile::open(fresh));
   const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
-  std::set<std::string> old = names_beyond(all, file->index(), keep);
+  std::set<std::string> old = names_beyond(all, file.index(), keep);
   const std::set<std::string> unneeded = without_needed(old, all);
   Pruning pruning;
   for (const ListedBackup& backup : all) {
-    if (old.contains(backup.name) && !file->index().covers(*backup.index)) {
+    if (old.contains(backup.name) && !file.index().covers(*backup.index)) {
       old.erase(backup.name);
       if (unneeded.contains(backup.name)) {  // the operator is advised to delete these
         pruning.richer.push_back(backup.path);

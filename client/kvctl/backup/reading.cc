@@ -2,14 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
+
 namespace starling::backup {
 
 FileResult<bool> read_block(const Backup& backup, const IndexEntry& entry, const UseRecord& use) {
-  const auto records = backup.read(entry);
-  if (!records) {
-    return std::unexpected(records.error());
-  }
-  std::string_view rest = *records;
+  const auto records = TRY(backup.read(entry));
+  std::string_view rest = records;
   while (!rest.empty()) {
     const auto bytes = next_record(rest);
     const auto record = bytes ? decode_record(*bytes) : std::nullopt;

@@ -25,6 +25,7 @@
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/eviction_check.h"
 #include "client/kvctl/base/shards.h"
+#include "common/try.h"
 #include "wire/restore.h"
 
 namespace starling::backup {
@@ -287,31 +288,21 @@ FileResult<RestoreSources> open_sources(const cli::Globals& globals, const cli::
     cli::print_note(globals, "restore", "using the newest manifest, " + sources.file);
   }
   const auto paths =
-      is_manifest(sources.file) ? read_manifest(sources.file) : std::vector{sources.file};
-  if (!paths) {
-    return std::unexpected(paths.error());
-  }
-  for (const std::string& path : *paths) {
-    auto backup = Backup::open(path);
-    if (!backup) {
-      return std::unexpected(backup.error());
-    }
-    if (backup->file().path() != path) {
-      sources.file = backup->file().path();
+      TRY(is_manifest(sources.file) ? read_manifest(sources.file) : std::vector{sources.file});
+  for (const std::string& path : paths) {
+    auto backup = TRY(Backup::open(path));
+    if (backup.file().path() != path) {
+      sources.file = backup.file().path();
       cli::print_note(globals, "restore",
                       fmt::format("using the newest backup, {}, as of {}", sources.file,
-                                  backup->index().time_text()));
+                                  backup.index().time_text()));
     }
     if (sources.file != call.args.front()) {
-      warn_of_richer_backup(globals, backup->file());
+      warn_of_richer_backup(globals, backup.file());
     }
-    auto records = with_records(std::move(*backup), cli::find_kvd(call));
-    auto source = records ? RestoreSource::open(std::move(*records), filter)
-                          : std::unexpected(records.error());
-    if (!source) {
-      return std::unexpected(source.error());
-    }
-    sources.backups.push_back(std::move(*source));
+    auto records = TRY(with_records(std::move(backup), cli::find_kvd(call)));
+    auto source = TRY(RestoreSource::open(std::move(records), filter));
+    sources.backups.push_back(std::move(source));
   }
   return sources;
 }

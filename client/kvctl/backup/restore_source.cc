@@ -5,6 +5,7 @@
 #include "client/kvctl/backup/manifest.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/follow/follow_notes.h"
+#include "common/try.h"
 #include "crdt/cell_key.h"
 #include "crdt/internal_db.h"
 
@@ -19,14 +20,9 @@ bool RestoreFilter::wants(const ObjectRecord& record) const {
 }
 
 FileResult<RestoreSource> RestoreSource::open(Backup backup, RestoreFilter filter) {
-  auto slots = slots_of(backup.file());
-  if (!slots) {
-    return std::unexpected(slots.error());
-  }
-  RestoreSource source(std::move(backup), std::move(filter), std::move(*slots));
-  if (const auto checked = source.check(); !checked) {
-    return std::unexpected(checked.error());
-  }
+  auto slots = TRY(slots_of(backup.file()));
+  RestoreSource source(std::move(backup), std::move(filter), std::move(slots));
+  TRY(source.check());
   return source;
 }
 
@@ -49,18 +45,14 @@ FileResult<void> RestoreSource::check() {
   for (std::size_t i = 0; i < blocks.size(); ++i) {
     const std::string before = last;
     bool is_first = true;
-    const auto read =
-        read_block(backup_, blocks[i], [&](const ObjectRecord& record, std::string_view bytes) {
-          count(record, bytes);
-          last.assign(1, static_cast<char>(record.db)).append(record.key);
-          if (std::exchange(is_first, false) && last != before) {
-            begins_.push_back(i);
-          }
-          return true;
-        });
-    if (!read) {
-      return std::unexpected(read.error());
-    }
+    TRY(read_block(backup_, blocks[i], [&](const ObjectRecord& record, std::string_view bytes) {
+      count(record, bytes);
+      last.assign(1, static_cast<char>(record.db)).append(record.key);
+      if (std::exchange(is_first, false) && last != before) {
+        begins_.push_back(i);
+      }
+      return true;
+    }));
     keys += blocks[i].head.keys;
     progress.show(keys, keys, "checks");
   }

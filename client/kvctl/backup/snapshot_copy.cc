@@ -10,6 +10,7 @@
 #include "client/kvctl/backup/new_backup.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/pace.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::backup {
@@ -162,11 +163,8 @@ class SnapshotCopy {
     bytes_ += block.head.bytes;
     part.place = block.head.place;
     const auto entry =
-        earlier != nullptr ? backup_.reuse(*earlier) : backup_.store(block.head, bytes);
-    if (!entry) {
-      return std::unexpected(entry.error());
-    }
-    part.blocks.push_back(*entry);
+        TRY(earlier != nullptr ? backup_.reuse(*earlier) : backup_.store(block.head, bytes));
+    part.blocks.push_back(entry);
     return {};
   }
 

@@ -18,6 +18,7 @@
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 
 namespace starling::backup {
 namespace {
@@ -31,22 +32,15 @@ class Verification {
 
   FileResult<Index> check(const std::string& path) {
     auto stored = Backup::open(path);
-    const auto backup = stored ? with_records(std::move(*stored), kvd_) : std::move(stored);
-    if (!backup) {
-      return std::unexpected(backup.error());
-    }
-    const Index& index = backup->index();
+    const auto backup = TRY(stored ? with_records(std::move(*stored), kvd_) : std::move(stored));
+    const Index& index = backup.index();
     cli::Progress progress(index.keys(), cli::Progress::Unit::keys);
     std::uint64_t keys = 0;
     for (const IndexEntry& entry : index.blocks) {
       const std::string& file =
           entry.file == 0 ? index.id : index.needs[static_cast<std::size_t>(entry.file - 1)].id;
       if (!sound_.contains({file, entry.offset})) {
-        const auto read =
-            read_block(*backup, entry, [](const ObjectRecord&, std::string_view) { return true; });
-        if (!read) {
-          return std::unexpected(read.error());
-        }
+        TRY(read_block(backup, entry, [](const ObjectRecord&, std::string_view) { return true; }));
         sound_.emplace(file, entry.offset);
       }
       keys += entry.head.keys;

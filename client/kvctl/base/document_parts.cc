@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 #include "crdt/object_record.h"
 #include "wire/restore.h"
 
@@ -62,9 +63,7 @@ Result<Reply> execute_in_parts(Client& client, std::vector<Command> commands,
   for (const auto& [i, parts] : documents) {
     // Any other value is the stored reply to a request that had the whole document.
     if (i < reply->values.size() && std::holds_alternative<std::int64_t>(reply->values[i])) {
-      if (const auto sent = send_later_parts(client, commands[i], parts, options); !sent) {
-        return std::unexpected(sent.error());
-      }
+      TRY(send_later_parts(client, commands[i], parts, options));
     }
   }
   return reply;
@@ -123,13 +122,10 @@ Result<bool> is_unfinished_document(Client& client, std::uint8_t db, const std::
 
 Result<bool> holds_document(Client& client, std::uint8_t db, const std::string& key,
                             std::string_view text, const CallOptions& options) {
-  const auto reply = client.execute(
+  const auto reply = TRY(client.execute(
       {document_command(db, key, {text}, wire::restore_dry_run | wire::restore_compares, 0)},
-      options);
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
-  const auto* const bytes = std::get_if<std::string>(&reply->values.front());
+      options));
+  const auto* const bytes = std::get_if<std::string>(&reply.values.front());
   const auto comparison = bytes == nullptr ? std::nullopt : wire::RecordComparison::decode(*bytes);
   return comparison && comparison->equal > 0;
 }

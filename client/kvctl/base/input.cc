@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "wire/text/hex.h"
 
 namespace starling::cli {
@@ -100,11 +101,8 @@ std::expected<std::vector<std::string>, std::string> split_words(std::string_vie
     } else if (quote != 0 && character == quote) {
       quote = 0;
     } else if (quote == '"' && character == '\\') {
-      const auto escaped = escape(line, at);
-      if (!escaped) {
-        return std::unexpected(escaped.error());
-      }
-      words.back() += *escaped;
+      const auto escaped = TRY(escape(line, at));
+      words.back() += escaped;
     } else if (quote == 0 && character == '\\') {
       if (++at >= line.size()) {
         return std::unexpected("a backslash at the end of the line");

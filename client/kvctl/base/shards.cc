@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/output.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -101,27 +102,24 @@ Shards single_shard(const Session& session) {
 
 Result<Shards> known_shards(const Session& session, Client& client) {
   const Globals& globals = session.globals();
-  auto routes = globals.shard ? shard::Routes() : ask_routes(client);
-  if (!routes) {
-    return std::unexpected(routes.error());
-  }
-  if (routes->empty()) {
+  auto routes = TRY(globals.shard ? shard::Routes() : ask_routes(client));
+  if (routes.empty()) {
     return single_shard(session);
   }
   // The address of -n may be the only one that works from here, as behind a forwarded port.
-  const shard::Route* const own = route_of_member(*routes, client.connected_to());
+  const shard::Route* const own = route_of_member(routes, client.connected_to());
   const shard::ShardId addressed =
-      own != nullptr && (globals.nodes.size() == 1 || routes->size() == 1) ? own->claim.id : 0;
+      own != nullptr && (globals.nodes.size() == 1 || routes.size() == 1) ? own->claim.id : 0;
   Shards shards;
-  std::ranges::reverse(*routes);
-  while (!routes->empty()) {
-    auto shard = shard_of_route(globals, routes->back(), routes->back().claim.id == addressed);
-    routes->pop_back();
+  std::ranges::reverse(routes);
+  while (!routes.empty()) {
+    auto shard = shard_of_route(globals, routes.back(), routes.back().claim.id == addressed);
+    routes.pop_back();
     if (!shard) {
       return std::unexpected(shard.error());
     }
     const shard::Routes halves = halves_of(*shard);
-    routes->insert(routes->end(), halves.rbegin(), halves.rend());
+    routes.insert(routes.end(), halves.rbegin(), halves.rend());
     if (halves.empty()) {
       shards.push_back(std::move(*shard));
     }
@@ -144,9 +142,7 @@ Result<void> check_coverage(const Shards& shards) {
 Result<Shards> all_shards(const Session& session, Client& client) {
   auto shards = known_shards(session, client);
   if (shards && !session.globals().shard) {
-    if (const auto covered = check_coverage(*shards); !covered) {
-      return std::unexpected(covered.error());
-    }
+    TRY(check_coverage(*shards));
   }
   return shards;
 }
@@ -168,12 +164,9 @@ Result<void> check_unchanged(Shard& shard) {
     return {};
   }
   Client& client = shard.session.client();
-  const auto routes = ask_routes(client);
-  if (!routes) {
-    return std::unexpected(routes.error());
-  }
-  const auto route = std::ranges::find(*routes, claim, &shard::Route::claim);
-  if (route == routes->end() ||
+  const auto routes = TRY(ask_routes(client));
+  const auto route = std::ranges::find(routes, claim, &shard::Route::claim);
+  if (route == routes.end() ||
       std::ranges::count(route->members, client.connected_to(), &shard::Member::name) == 0) {
     return slot_map_error(
         fmt::format("shard {} has changed meanwhile; run the command again", claim.name));

@@ -13,6 +13,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/commands/command_table.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -114,24 +115,16 @@ std::expected<void, std::string> write_cluster(const std::filesystem::path& dire
                                                const std::string& cluster, days life,
                                                const std::vector<std::string>& nodes) {
   if (!std::filesystem::exists(directory / "ca.crt")) {
-    if (auto made = write_ca(directory, cluster, ca_lifetime); !made) {
-      return made;
-    }
+    TRY(write_ca(directory, cluster, ca_lifetime));
   }
   for (const std::string& node : nodes) {
     const tls::Request request{
         .name = node, .names = names_of_node(directory, node, cluster, {}), .life = life};
-    if (auto written = write_certificate(directory, request); !written) {
-      return written;
-    }
+    TRY(write_certificate(directory, request));
   }
   const tls::Request client{.name = first_client, .names = {}, .life = life};
-  if (auto written = write_certificate(directory, client); !written) {
-    return written;
-  }
-  if (auto written = write_browser_file(directory / first_client); !written) {
-    return written;
-  }
+  TRY(write_certificate(directory, client));
+  TRY(write_browser_file(directory / first_client));
   return write_password(directory / first_client / "password");
 }
 

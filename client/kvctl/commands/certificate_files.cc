@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "client/kvctl/base/input.h"
+#include "common/try.h"
 #include "wire/file/atomic_file.h"
 #include "wire/tls/password.h"
 
@@ -46,17 +47,10 @@ std::expected<void, std::string> write_ca(const fs::path& directory, const std::
     return std::unexpected(directory.string() +
                            " already has a CA; a new one would invalidate its certificates");
   }
-  const auto authority = tls::make_authority(cluster + ca_suffix, life);
-  if (!authority) {
-    return std::unexpected(authority.error());
-  }
-  if (auto made = make_directory(directory); !made) {
-    return made;
-  }
-  if (auto written = replace_file(directory / "ca.key", authority->key, 0600); !written) {
-    return written;
-  }
-  return replace_file(directory / "ca.crt", authority->certificate, 0644);
+  const auto authority = TRY(tls::make_authority(cluster + ca_suffix, life));
+  TRY(make_directory(directory));
+  TRY(replace_file(directory / "ca.key", authority.key, 0600));
+  return replace_file(directory / "ca.crt", authority.certificate, 0644);
 }
 
 std::expected<void, std::string> write_certificate(const fs::path& directory,
@@ -67,27 +61,16 @@ std::expected<void, std::string> write_certificate(const fs::path& directory,
     return std::unexpected((!certificate ? certificate.error() : key.error()) +
                            "; `kvctl cert new` makes the CA");
   }
-  const auto issued = tls::issue({*certificate, *key}, request);
-  if (!issued) {
-    return std::unexpected(issued.error());
-  }
+  const auto issued = TRY(tls::issue({*certificate, *key}, request));
   const fs::path own = directory / request.name;
-  if (auto made = make_directory(own); !made) {
-    return made;
-  }
-  if (auto written = replace_file(own / "ca.crt", *certificate, 0644); !written) {
-    return written;
-  }
-  if (auto written = replace_file(own / "tls.key", issued->key, 0600); !written) {
-    return written;
-  }
-  return replace_file(own / "tls.crt", issued->certificate, 0644);
+  TRY(make_directory(own));
+  TRY(replace_file(own / "ca.crt", *certificate, 0644));
+  TRY(replace_file(own / "tls.key", issued.key, 0600));
+  return replace_file(own / "tls.crt", issued.certificate, 0644);
 }
 
 std::expected<void, std::string> write_browser_file(const fs::path& directory) {
-  if (auto written = write_password(directory / "browser.password"); !written) {
-    return written;
-  }
+  TRY(write_password(directory / "browser.password"));
   const auto certificate = read_whole(directory / "tls.crt");
   const auto key = read_whole(directory / "tls.key");
   const auto password = read_whole(directory / "browser.password");
@@ -96,12 +79,9 @@ std::expected<void, std::string> write_browser_file(const fs::path& directory) {
       return std::unexpected(file->error());
     }
   }
-  const auto bundle = tls::to_pkcs12({*certificate, *key}, directory.filename(),
-                                     password->substr(0, password->find('\n')));
-  if (!bundle) {
-    return std::unexpected(bundle.error());
-  }
-  return replace_file(directory / "browser.p12", *bundle, 0600);
+  const auto bundle = TRY(tls::to_pkcs12({*certificate, *key}, directory.filename(),
+                                         password->substr(0, password->find('\n'))));
+  return replace_file(directory / "browser.p12", bundle, 0600);
 }
 
 std::expected<void, std::string> write_password(const fs::path& file) {

@@ -19,6 +19,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/local_cluster.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -302,9 +303,7 @@ class Tour {
 
 LocalCluster::Done run_tour(LocalCluster& cluster, bool is_auto) {
   std::vector<LocalNode> nodes{{"north"}, {"east"}, {"south"}};
-  if (auto started = cluster.start(nodes, {}); !started) {
-    return started;
-  }
+  TRY(cluster.start(nodes, {}));
   const bool is_interactive = isatty(STDIN_FILENO) == 1 && stdout_is_terminal();
   Tour tour(nodes, is_auto || !is_interactive, cluster);
   return tour.run() ? LocalCluster::Done() : std::unexpected(tour.error());
@@ -344,18 +343,14 @@ LocalCluster::Done run_shards(LocalCluster& cluster, std::size_t shards, std::si
       nodes.push_back({name + static_cast<char>('a' + member)});
     }
     const auto of_shard = std::span(nodes).last(members);
-    if (auto started = cluster.start(of_shard, flags); !started) {
-      return started;
-    }
+    TRY(cluster.start(of_shard, flags));
     listing += fmt::format("{}  slots {}\n", styled(Style::bold, name), slots);
     for (const LocalNode& node : of_shard) {
       listing += fmt::format("   {}  {}\n", node.name, node.commands("redis-cli -c"));
     }
   }
   for (const LocalNode& node : nodes) {
-    if (auto known = await_slot_map(node, nodes.size(), cluster.tls()); !known) {
-      return known;
-    }
+    TRY(await_slot_map(node, nodes.size(), cluster.tls()));
   }
   print(listing);
   cluster.print_tls_advice();

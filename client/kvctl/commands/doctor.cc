@@ -17,6 +17,7 @@
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/service_findings.h"
 #include "client/kvctl/commands/strong_advice.h"
+#include "common/try.h"
 #include "wire/messages.h"
 
 namespace starling::cli {
@@ -37,11 +38,8 @@ class Examination {
 
   // The error is that of the node itself.
   std::expected<std::vector<Finding>, Error> run() {
-    const auto status = session_.client().call<std::string>({.code = CommandCode::status});
-    if (!status) {
-      return std::unexpected(status.error());
-    }
-    const auto view = parse_status(*status);
+    const auto status = TRY(session_.client().call<std::string>({.code = CommandCode::status}));
+    const auto view = parse_status(status);
     if (view) {
       check_node(*view);
       check_members(*view);
@@ -165,11 +163,8 @@ class Examination {
   // Empty if the node does not know the setting.
   static migration::RedisResult<std::string> setting(RedisConnection& redis,
                                                      std::string_view name) {
-    const auto reply = redis.call({"CONFIG", "GET", name});
-    if (!reply) {
-      return std::unexpected(reply.error());
-    }
-    return reply->parts.size() == 2 ? reply->parts[1].text : std::string();
+    const auto reply = TRY(redis.call({"CONFIG", "GET", name}));
+    return reply.parts.size() == 2 ? reply.parts[1].text : std::string();
   }
 
   // The number behind `name` in the answer to INFO; 0 if it is not there.

@@ -17,6 +17,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/os/child_process.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -75,16 +76,10 @@ LocalCluster::Done LocalCluster::open() {
 
 LocalCluster::Done LocalCluster::make_certificates() {
   const std::filesystem::path certificates = directory_ / "certs";
-  if (auto made = write_ca(certificates, "demo", std::chrono::days(1)); !made) {
-    return made;
-  }
-  if (auto made =
-          write_certificate(certificates, {.name = "node",
-                                           .names = names_of_node(certificates, "node", "demo", {}),
-                                           .life = std::chrono::days(1)});
-      !made) {
-    return made;
-  }
+  TRY(write_ca(certificates, "demo", std::chrono::days(1)));
+  TRY(write_certificate(certificates, {.name = "node",
+                                       .names = names_of_node(certificates, "node", "demo", {}),
+                                       .life = std::chrono::days(1)}));
   const std::filesystem::path own = certificates / "node";
   tls_ = Tls{.authority = own / "ca.crt", .certificate = own / "tls.crt", .key = own / "tls.key"};
   return {};

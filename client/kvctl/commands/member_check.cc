@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::cli {
@@ -31,12 +32,9 @@ Result<void> MemberCheck::read_all(const std::function<void(std::uint64_t)>& cou
   std::chrono::steady_clock::duration least_time{};
   do {
     const auto begin = std::chrono::steady_clock::now();
-    const auto page = read_page({cursor}, bytes_per_second_ / (1s / page_time));
-    if (!page) {
-      return std::unexpected(page.error());
-    }
+    const auto page = TRY(read_page({cursor}, bytes_per_second_ / (1s / page_time)));
     const std::uint64_t before = cells_;
-    for (const std::string& text : page->items) {
+    for (const std::string& text : page.items) {
       Json line = Json::parse(text, nullptr, false);
       if (!line.is_object()) {
         continue;
@@ -49,7 +47,7 @@ Result<void> MemberCheck::read_all(const std::function<void(std::uint64_t)>& cou
       }
     }
     count(cells_ - before);
-    cursor = page->cursor;
+    cursor = page.cursor;
     if (!cursor.empty()) {
       least_time += page_time;
       std::this_thread::sleep_until(begin + page_time);
@@ -67,11 +65,8 @@ Result<std::vector<std::string>> MemberCheck::keys_in(unsigned bucket,
   }
   const bool had_snapshot = !cursor_.empty();
   if (!had_snapshot) {
-    const auto first = read_page({""}, 1);
-    if (!first) {
-      return std::unexpected(first.error());
-    }
-    cursor_ = first->cursor;
+    const auto first = TRY(read_page({""}, 1));
+    cursor_ = first.cursor;
   }
   std::string hash_bytes;
   for (const std::uint64_t hash : hashes) {

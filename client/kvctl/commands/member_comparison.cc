@@ -7,6 +7,7 @@
 #include <ranges>
 
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -99,11 +100,8 @@ std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, Me
   std::map<unsigned, KeyDifferences> suspects = different_buckets(one, other);
   for (int round = 0; round < rounds && !suspects.empty(); ++round) {
     for (const auto& [member, source] : {std::pair(&other, &one), std::pair(&one, &other)}) {
-      const auto caught_up = member->catches_up_with(*source);
+      const auto caught_up = TRY(member->catches_up_with(*source));
       if (!caught_up) {
-        return std::unexpected(caught_up.error());
-      }
-      if (!*caught_up) {
         return MemberComparison{.lagging = member->name(), .diverged = {}};
       }
       member->release_snapshot();
@@ -111,12 +109,9 @@ std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, Me
     Progress progress(one.cells(), Progress::Unit::keys);
     std::uint64_t done = 0;
     for (auto& [bucket, before] : suspects) {
-      auto now = round == 0 ? different_keys(one, other, bucket, {})
-                            : unchanged_keys(one, other, bucket, before);
-      if (!now) {
-        return std::unexpected(now.error());
-      }
-      before = std::move(*now);
+      auto now = TRY(round == 0 ? different_keys(one, other, bucket, {})
+                                : unchanged_keys(one, other, bucket, before));
+      before = std::move(now);
       done += one.cells() / suspects.size();
       progress.show(done, done, note);
     }

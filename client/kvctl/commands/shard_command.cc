@@ -18,6 +18,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -27,11 +28,8 @@ using Clock = std::chrono::steady_clock;
 using Json = nlohmann::ordered_json;
 
 Result<ShardView> ask_shard_view(Session& session) {
-  const auto answer = ask(session, {.code = CommandCode::status});
-  if (!answer) {
-    return std::unexpected(answer.error());
-  }
-  return parse_status(*answer).value_or(StatusView()).shard.value_or(ShardView());
+  const auto answer = TRY(ask(session, {.code = CommandCode::status}));
+  return parse_status(answer).value_or(StatusView()).shard.value_or(ShardView());
 }
 
 Session session_at(Globals globals, const shard::Member& member) {
@@ -252,14 +250,11 @@ class ShardCommand {
   }
 
   Result<void> check_lost() {
-    const auto routes = ask_routes(session_.client());
-    if (!routes) {
-      return std::unexpected(routes.error());
-    }
-    for (const shard::Route& route : *routes) {
+    const auto routes = TRY(ask_routes(session_.client()));
+    for (const shard::Route& route : routes) {
       const bool seems_lost = route.claim.name == shard_ &&
                               std::ranges::none_of(route.members, &shard::Member::is_ready);
-      if (const std::string sign = seems_lost ? sign_of_life(globals(), *routes, route) : "";
+      if (const std::string sign = seems_lost ? sign_of_life(globals(), routes, route) : "";
           !sign.empty()) {
         return std::unexpected(
             Error{ErrorCode::refused,

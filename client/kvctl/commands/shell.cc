@@ -19,6 +19,7 @@
 #include "client/kvctl/commands/help.h"
 #include "client/kvctl/commands/parse.h"
 #include "client/kvctl/redis/words.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -363,11 +364,8 @@ class Shell {
       redis_.reset();
     }
     if (!redis_) {
-      auto opened = open_node_redis(session_);
-      if (!opened) {
-        return std::unexpected(std::move(opened.error()));
-      }
-      redis_.emplace(std::move(*opened));
+      auto opened = TRY(open_node_redis(session_));
+      redis_.emplace(std::move(opened));
     }
     return &*redis_;
   }

@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/input.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -81,9 +82,7 @@ migration::RedisResult<std::vector<std::string>> sample_keys(migration::RedisCon
                                                              const StatusView& status) {
   constexpr int max_pages = 20;
   std::vector<std::string> keys;
-  if (const auto selected = redis.call({"SELECT", std::to_string(db)}); !selected) {
-    return std::unexpected(selected.error());
-  }
+  TRY(redis.call({"SELECT", std::to_string(db)}));
   std::string cursor = "0";
   for (int page = 0; page == 0 || (page < max_pages && cursor != "0"); ++page) {
     const auto reply = redis.call({"SCAN", cursor, "COUNT", "1000"});
@@ -111,17 +110,11 @@ migration::RedisResult<std::vector<std::string>> sample_keys(migration::RedisCon
 
 migration::RedisResult<std::vector<StrongAdvice>> advice_from_keys(
     migration::RedisConnection& redis, const StatusView& status) {
-  const auto info = redis.call({"INFO", "keyspace"});
-  if (!info) {
-    return std::unexpected(info.error());
-  }
+  const auto info = TRY(redis.call({"INFO", "keyspace"}));
   std::vector<StrongAdvice> advice;
-  for (const std::uint8_t db : databases_in(info->text)) {
-    const auto keys = sample_keys(redis, db, status);
-    if (!keys) {
-      return std::unexpected(keys.error());
-    }
-    for (const std::string& key : *keys) {
+  for (const std::uint8_t db : databases_in(info.text)) {
+    const auto keys = TRY(sample_keys(redis, db, status));
+    for (const std::string& key : keys) {
       advise_on_key(db, key, status, advice);
     }
   }

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/kvctl/base/key_page.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -30,21 +31,16 @@ Result<std::vector<std::string>> ExportPages::next(std::int64_t since_ms) {
     const std::scoped_lock lock(mutex_);
     ++shard_;
   }
-  auto page = session().client().call<Page>(page_command(cursor_, since_ms, page_bytes), options_);
-  if (!page) {
-    return std::unexpected(std::move(page.error()));
-  }
+  auto page =
+      TRY(session().client().call<Page>(page_command(cursor_, since_ms, page_bytes), options_));
   // The first page fixes the snapshot and its slots.
-  if (const auto unchanged = cursor_.empty() ? check_unchanged(shards_[shard_]) : Result<void>();
-      !unchanged) {
-    return std::unexpected(unchanged.error());
-  }
-  std::erase_if(page->items, [](const std::string& line) {
+  TRY(cursor_.empty() ? check_unchanged(shards_[shard_]) : Result<void>());
+  std::erase_if(page.items, [](const std::string& line) {
     return line.starts_with(R"({"db":254,"key":"follow )");
   });
   const std::scoped_lock lock(mutex_);
-  cursor_ = std::move(page->cursor);
-  return std::move(page->items);
+  cursor_ = std::move(page.cursor);
+  return std::move(page.items);
 }
 
 void ExportPages::keep_snapshot(const std::stop_token& stop) {

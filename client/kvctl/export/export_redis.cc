@@ -20,6 +20,7 @@
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/redis_source.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -39,9 +40,7 @@ class StreamStates {
       node_redis_.emplace(std::move(*opened));
       shard_ = owner;
     }
-    if (const auto selected = node_redis_->call({"SELECT", std::to_string(db)}); !selected) {
-      return std::unexpected(selected.error());
-    }
+    TRY(node_redis_->call({"SELECT", std::to_string(db)}));
     std::vector<std::vector<std::string>> commands;
     migration::RedisSource source(*node_redis_, {.wants_db = {},
                                                  .pattern = {},
@@ -53,9 +52,7 @@ class StreamStates {
                                                      },
                                                  .page_done = {},
                                                  .key_done = {}});
-    if (const auto read = source.read_state_of_stream(key); !read) {
-      return std::unexpected(read.error());
-    }
+    TRY(source.read_state_of_stream(key));
     refusals_.add(source.left_out());
     return commands;
   }
@@ -79,9 +76,7 @@ migration::RedisResult<void> export_libraries(Session& session, RedisTarget& tar
     return {};
   }
   for (const std::string& code : *libraries) {
-    if (auto loaded = target.load_library(code); !loaded) {
-      return loaded;
-    }
+    TRY(target.load_library(code));
   }
   return {};
 }

@@ -12,6 +12,7 @@
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/load/function_libraries.h"
 #include "client/kvctl/redis/stream_ids.h"
+#include "common/try.h"
 #include "crdt/internal_db.h"
 
 namespace starling::cli {
@@ -64,24 +65,15 @@ std::size_t words_of_old_form(std::string_view command) {
 
 migration::RedisResult<RedisTarget> RedisTarget::open(const migration::RedisServer& server,
                                                       std::chrono::milliseconds timeout) {
-  auto redis = migration::RedisConnection::open(server, timeout);
-  if (!redis) {
-    return std::unexpected(redis.error());
-  }
-  auto cluster = migration::RedisCluster::find(*redis, server, timeout);
-  if (!cluster) {
-    return std::unexpected(cluster.error());
-  }
-  const auto info = redis->call({"INFO", "server"});
-  RedisTarget target(std::move(*redis));
+  auto redis = TRY(migration::RedisConnection::open(server, timeout));
+  auto cluster = TRY(migration::RedisCluster::find(redis, server, timeout));
+  const auto info = redis.call({"INFO", "server"});
+  RedisTarget target(std::move(redis));
   target.counts_stream_entries_ = info && counts_stream_entries(info->text);
-  target.cluster_ = std::move(*cluster);
+  target.cluster_ = std::move(cluster);
   if (target.cluster_) {
-    auto map = target.cluster_->map();
-    if (!map) {
-      return std::unexpected(map.error());
-    }
-    target.map_ = std::move(*map);
+    auto map = TRY(target.cluster_->map());
+    target.map_ = std::move(map);
   } else if (server.url.db.value_or(0) != 0) {
     return std::unexpected("each key goes to the database that it has here; leave /" +
                            std::to_string(*server.url.db) + " out of the address");
@@ -107,11 +99,8 @@ RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,
       return selected;
     }
   }
-  const auto redis = node(command.node);
-  if (!redis) {
-    return std::unexpected(redis.error());
-  }
-  (*redis)->ask(words);
+  const auto redis = TRY(node(command.node));
+  redis->ask(words);
   command.sets_field_deadline = words.front() == expire_field;
   command.sets_document = words.front() == set_document;
   open_.push_back(std::move(command));
@@ -122,22 +111,16 @@ RedisTarget::Done RedisTarget::select_at(const std::string& master, std::uint8_t
   if (std::exchange(dbs_of_masters_[master], db) == db) {
     return {};
   }
-  const auto redis = node(master);
-  if (!redis) {
-    return std::unexpected(redis.error());
-  }
-  const auto reply = (*redis)->call({"SELECT", std::to_string(db)});
+  const auto redis = TRY(node(master));
+  const auto reply = redis->call({"SELECT", std::to_string(db)});
   return reply ? Done() : std::unexpected(reply.error().after(master + ": "));
 }
 
 RedisTarget::Done RedisTarget::load_library(const std::string& code) {
   for (const std::string& master : cluster_ ? map_.masters() : std::vector<std::string>(1)) {
-    const auto redis = node(master);
-    if (!redis) {
-      return std::unexpected(redis.error());
-    }
-    const auto reply = (*redis)->call({"FUNCTION", "LOAD", "REPLACE", code});
-    if (!reply && (*redis)->is_broken()) {
+    const auto redis = TRY(node(master));
+    const auto reply = redis->call({"FUNCTION", "LOAD", "REPLACE", code});
+    if (!reply && redis->is_broken()) {
       return std::unexpected(reply.error());
     }
     if (!reply) {
@@ -160,16 +143,13 @@ migration::RedisResult<bool> RedisTarget::select(std::uint8_t db) {
     return std::unexpected(settled.error());
   }
   redis_.ask({"SELECT", std::to_string(db)});
-  const auto reply = redis_.read();
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
-  if (reply->is_error("ERR")) {  // it is out of range, or a cluster of Redis has only database 0
+  const auto reply = TRY(redis_.read());
+  if (reply.is_error("ERR")) {  // it is out of range, or a cluster of Redis has only database 0
     missing_dbs_.insert(db);
     return false;
   }
-  if (reply->is_error()) {
-    return std::unexpected("SELECT: " + reply->text);
+  if (reply.is_error()) {
+    return std::unexpected("SELECT: " + reply.text);
   }
   db_ = db;
   return true;
@@ -184,20 +164,15 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
     return {};
   }
   const bool is_new = last_ != std::pair(fill.db, fill.key);
-  if (auto ended = is_new ? end_stream() : Done(); !ended) {
-    return ended;
-  }
+  TRY(is_new ? end_stream() : Done());
   const std::string_view verb = redis_command(fill.code);
   if (verb.empty()) {
     left_out_.note(fill.code == CommandCode::mv_set ? "register with several values" : "flag",
                    fill.key);
     return {};
   }
-  const auto selected = select(fill.db);
+  const auto selected = TRY(select(fill.db));
   if (!selected) {
-    return std::unexpected(selected.error());
-  }
-  if (!*selected) {
     left_out_.note(fmt::format("in database {}, which {} does not have", fill.db,
                                cluster_ ? "a cluster" : "that Redis"),
                    fill.key, is_new ? 1 : 0);
@@ -284,8 +259,8 @@ RedisTarget::Done RedisTarget::add_stream_state() {
 }
 
 RedisTarget::Done RedisTarget::finish() {
-  auto ended = end_stream();
-  return ended ? settle() : ended;
+  TRY(end_stream());
+  return settle();
 }
 
 RedisTarget::Done RedisTarget::check(const Open& command, const RedisReply& reply) {
@@ -331,9 +306,7 @@ RedisTarget::Done RedisTarget::settle() {
     }
   }
   for (auto& [command, reply] : moved) {  // in their order, which matters for each key
-    if (auto sent = send_again(command, std::move(reply)); !sent) {
-      return sent;
-    }
+    TRY(send_again(command, std::move(reply)));
   }
   return {};
 }
@@ -354,20 +327,13 @@ RedisTarget::Done RedisTarget::send_again(const Open& command, RedisReply reply)
     } else {
       std::this_thread::sleep_for(100ms);  // the cluster is between two states
     }
-    const auto redis = node(from);
-    if (!redis) {
-      return std::unexpected(redis.error());
-    }
-    if (auto selected = select_at(from, command.db); !selected) {
-      return selected;
-    }
+    const auto redis = TRY(node(from));
+    TRY(select_at(from, command.db));
     if (redirect && redirect->asks) {
-      if (auto allowed = (*redis)->call({"ASKING"}); !allowed) {
-        return std::unexpected(allowed.error());
-      }
+      TRY(redis->call({"ASKING"}));
     }
-    (*redis)->ask({command.words.begin(), command.words.end()});
-    auto again = (*redis)->read();
+    redis->ask({command.words.begin(), command.words.end()});
+    auto again = redis->read();
     if (!again) {
       return std::unexpected(
           again.error().after(fmt::format("at the key \"{}\": ", escaped_key(command.key))));

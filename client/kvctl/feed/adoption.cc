@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/kvctl/feed/change_copier.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -23,13 +24,10 @@ Result<RefusedKeys> keep_values(MirrorSide& edge, const std::vector<KeyChange>& 
           {"EXPIRE", kept_prefix + change.key, std::to_string(kept_for.count()), "LT"});
     }
   }
-  const auto replies = edge.run(commands);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(edge.run(commands));
   RefusedKeys refused;
   for (std::size_t i = 0; i < commands.size(); i += 2) {
-    if (const auto& copied = (*replies)[i]; !copied) {
+    if (const auto& copied = replies[i]; !copied) {
       refused.emplace(commands[i][1], "COPY: " + copied.error().message);
     }
   }
@@ -43,20 +41,16 @@ Result<RefusedKeys> adopt_missing_keys(MirrorSide& hub, MirrorSide& edge, Mirror
   CopySides sides{hub, edge, link, CopyMode::complete};
   do {
     state->copy_cursor = hub.cursor();
-    const auto stored = state.store();
-    auto changes = stored ? hub.next() : std::unexpected(stored.error());
-    if (!changes) {
-      return std::unexpected(changes.error());
-    }
+    TRY(state.store());
+    auto changes = TRY(hub.next());
     std::set<std::string> keys;
-    for (const KeyChange& change : *changes) {
+    for (const KeyChange& change : changes) {
       if (change.kind != KeyChange::Kind::set) {
         keys.insert(change.key);
       }
     }
-    const auto copied = copy_changes(sides, std::move(*changes), keys);
-    auto refused = copied ? copy_keys(sides, keys) : std::unexpected(copied.error());
-    if (!refused || !refused->empty()) {
+    TRY(copy_changes(sides, std::move(changes), keys));
+    if (auto refused = copy_keys(sides, keys); !refused || !refused->empty()) {
       return refused;
     }
     sides.written_keys.clear();
@@ -67,19 +61,17 @@ Result<RefusedKeys> adopt_missing_keys(MirrorSide& hub, MirrorSide& edge, Mirror
 Result<RefusedKeys> adopt_later_uploads(MirrorSide& hub, MirrorSide& edge, MirrorLink& link,
                                         const std::string& kept_prefix) {
   for (CopySides sides{hub, edge, link}; !hub.is_caught_up(); sides.written_keys.clear()) {
-    auto changes = hub.next();
-    if (!changes && link.may_retry(changes.error())) {
+    auto page = hub.next();
+    if (!page && link.may_retry(page.error())) {
       continue;
     }
-    auto refused =
-        changes ? keep_values(edge, *changes, kept_prefix) : std::unexpected(changes.error());
-    if (!refused || !refused->empty()) {
+    auto changes = TRY(std::move(page));
+    if (auto refused = keep_values(edge, changes, kept_prefix); !refused || !refused->empty()) {
       return refused;
     }
     std::set<std::string> keys;
-    const auto copied = copy_changes(sides, std::move(*changes), keys);
-    refused = copied ? copy_keys(sides, keys) : std::unexpected(copied.error());
-    if (!refused || !refused->empty()) {
+    TRY(copy_changes(sides, std::move(changes), keys));
+    if (auto refused = copy_keys(sides, keys); !refused || !refused->empty()) {
       return refused;
     }
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/kvctl/feed/named_parts.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -46,13 +47,10 @@ Result<void> check_new_keys(MirrorSide& source, const std::set<std::string>& new
                         change.key});
     }
   }
-  const auto replies = source.run(counts);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(source.run(counts));
   std::set<std::string> partial = new_keys;
   for (std::size_t i = 0; i < counts.size(); ++i) {
-    if (const auto& count = (*replies)[i]; count && count->number() == elements[counts[i][1]]) {
+    if (const auto& count = replies[i]; count && count->number() == elements[counts[i][1]]) {
       partial.erase(counts[i][1]);
     }
   }
@@ -93,8 +91,8 @@ Result<void> copy_changes(CopySides& sides, std::vector<KeyChange> of_source,
       new_keys.insert(commands[i][1]);
     }
   }
-  const auto checked = check_new_keys(sides.source, new_keys, of_source, whole_keys);
-  return checked ? compare_changes(sides, sides.source, std::move(entries), whole_keys) : checked;
+  TRY(check_new_keys(sides.source, new_keys, of_source, whole_keys));
+  return compare_changes(sides, sides.source, std::move(entries), whole_keys);
 }
 
 Result<void> compare_changes(CopySides& sides, const MirrorSide& told_by,

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/try.h"
+
 namespace starling::cli {
 namespace {
 
@@ -63,13 +65,13 @@ Result<RedisReplies> CopySides::try_write(std::vector<RedisCommand> commands) {
   for (const RedisCommand& command : commands) {
     written_keys.insert(command[1]);
   }
-  const auto allowed = commands.empty() ? Result<void>() : before_write();
-  return allowed ? target.run(std::move(commands)) : std::unexpected(allowed.error());
+  TRY(commands.empty() ? Result<void>() : before_write());
+  return target.run(std::move(commands));
 }
 
 Result<void> CopySides::write(const std::vector<RedisCommand>& commands) {
-  const auto replies = all_replies(try_write(commands), commands);
-  return replies ? Result<void>() : std::unexpected(replies.error());
+  TRY(all_replies(try_write(commands), commands));
+  return {};
 }
 
 Result<void> CopySides::write_changes(std::span<const KeyChange> changes) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/kvctl/feed/key_parts.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -39,12 +40,9 @@ Result<void> read_facts(MirrorSide& side, std::span<KeyPair> pairs, KeyState Key
     commands.push_back({"PEXPIRETIME", pair.key});
     commands.push_back({"MEMORY", "USAGE", pair.key});
   }
-  const auto replies = side.run(commands);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(side.run(commands));
   for (std::size_t i = 0; i < pairs.size(); ++i) {
-    const auto facts = std::span(*replies).subspan(3 * i, 3);
+    const auto facts = std::span(replies).subspan(3 * i, 3);
     if (!facts[0] || !facts[1]) {
       const std::size_t failed = facts[0] ? 1 : 0;
       return std::unexpected(error_of_command(commands[3 * i + failed], facts[failed].error()));
@@ -75,12 +73,9 @@ Result<void> read_dumps(MirrorSide& side, std::span<KeyPair> pairs, KeyState Key
       dumped.push_back(&pair);
     }
   }
-  auto dumps = side.run(commands);
-  if (!dumps) {
-    return std::unexpected(dumps.error());
-  }
+  auto dumps = TRY(side.run(commands));
   for (std::size_t i = 0; i < dumped.size(); ++i) {
-    if (const auto& dump = (*dumps)[i]) {
+    if (const auto& dump = dumps[i]) {
       (dumped[i]->*state).dump = dump->text();
     } else if (has_parts(dumped[i]->source.type)) {
       dumped[i]->goes_in_parts = true;  // the side has no memory for the dump
@@ -122,15 +117,12 @@ void add_whole_write(CopySides& sides, const KeyPair& pair, std::vector<RedisCom
 
 // The consumer groups belong to the side of the copy. They keep their stream, without entries.
 Result<void> remove_stream(CopySides& sides, const std::string& key) {
-  const auto facts = sides.target.run({{"XINFO", "GROUPS", key}, {"XLEN", key}});
-  if (!facts) {
-    return std::unexpected(facts.error());
-  }
-  const auto& groups = facts->front();
+  const auto facts = TRY(sides.target.run({{"XINFO", "GROUPS", key}, {"XLEN", key}}));
+  const auto& groups = facts.front();
   if (groups && groups->list().empty()) {
     return sides.write({{"DEL", key}});
   }
-  const bool has_entries = facts->back() && facts->back()->number() > 0;
+  const bool has_entries = facts.back() && facts.back()->number() > 0;
   return has_entries ? sides.write({{"XTRIM", key, "MAXLEN", "0"}}) : Result<void>();
 }
 
@@ -147,20 +139,15 @@ Result<void> copy_in_parts(CopySides& sides, KeyPair& pair) {
   if (!pair.has_same_type() && pair.source.type == "stream") {  // it exists without entries, too
     writes.push_back({"XADD", pair.key, "MAXLEN", "0", "0-1", "-", "-"});
   }
-  auto done = sides.write(std::exchange(writes, {}));
-  done = done ? copy_parts(sides, pair.key, pair.source.type, pair.bytes()) : done;
-  if (done) {
-    add_expiry_write(sides, pair, writes);
-  }
-  return done ? sides.write(writes) : done;
+  TRY(sides.write(std::exchange(writes, {})));
+  TRY(copy_parts(sides, pair.key, pair.source.type, pair.bytes()));
+  add_expiry_write(sides, pair, writes);
+  return sides.write(writes);
 }
 
 Result<void> copy_dumps(CopySides& sides, std::span<KeyPair> pairs) {
-  auto read = read_dumps(sides.source, pairs, &KeyPair::source);
-  read = read ? read_dumps(sides.target, pairs, &KeyPair::target) : read;
-  if (!read) {
-    return read;
-  }
+  TRY(read_dumps(sides.source, pairs, &KeyPair::source));
+  TRY(read_dumps(sides.target, pairs, &KeyPair::target));
   std::vector<RedisCommand> writes;
   std::vector<KeyPair*> written;  // for each write
   for (KeyPair& pair : pairs) {
@@ -173,16 +160,13 @@ Result<void> copy_dumps(CopySides& sides, std::span<KeyPair> pairs) {
     }
     pair.source.dump = pair.target.dump = std::nullopt;
   }
-  const auto replies = sides.try_write(writes);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(sides.try_write(writes));
   for (std::size_t i = 0; i < writes.size(); ++i) {
-    if (const auto& reply = (*replies)[i]; !reply && !has_parts(written[i]->source.type)) {
+    if (const auto& reply = replies[i]; !reply && !has_parts(written[i]->source.type)) {
       return std::unexpected(error_of_command(writes[i], reply.error()));
     }
     // The dump may exceed --max-value of the target.
-    written[i]->goes_in_parts = written[i]->goes_in_parts || !(*replies)[i];
+    written[i]->goes_in_parts = written[i]->goes_in_parts || !replies[i];
   }
   return {};
 }
@@ -192,11 +176,8 @@ Result<std::vector<KeyPair>> plan_copies(CopySides& sides, std::span<const std::
   for (const std::string& key : keys) {
     pairs.push_back({key});
   }
-  auto read = read_facts(sides.source, pairs, &KeyPair::source);
-  read = read ? read_facts(sides.target, pairs, &KeyPair::target) : read;
-  if (!read) {
-    return std::unexpected(read.error());
-  }
+  TRY(read_facts(sides.source, pairs, &KeyPair::source));
+  TRY(read_facts(sides.target, pairs, &KeyPair::target));
   for (KeyPair& pair : pairs) {
     if (sides.mode == CopyMode::complete && pair.target.exists() && !pair.has_same_type()) {
       pair.source = pair.target = {};
@@ -222,18 +203,13 @@ std::span<KeyPair> first_step(const MirrorLink& link, std::span<KeyPair> pairs) 
 // Removes each key from `rest` once it is copied.
 Result<void> copy_first_keys(CopySides& sides, std::span<const std::string>& rest,
                              std::size_t count) {
-  auto pairs = plan_copies(sides, rest.first(std::min(count, rest.size())));
-  if (!pairs) {
-    return std::unexpected(pairs.error());
-  }
-  for (std::span<KeyPair> open = *pairs; !open.empty();) {
+  auto pairs = TRY(plan_copies(sides, rest.first(std::min(count, rest.size()))));
+  for (std::span<KeyPair> open = pairs; !open.empty();) {
     const std::span<KeyPair> step = first_step(sides.link, open);
-    if (auto copied = copy_dumps(sides, step); !copied) {
-      return copied;
-    }
+    TRY(copy_dumps(sides, step));
     for (KeyPair& pair : step) {
-      if (auto copied = pair.goes_in_parts ? copy_in_parts(sides, pair) : Result<void>(); !copied) {
-        return copied;
+      if (pair.goes_in_parts) {
+        TRY(copy_in_parts(sides, pair));
       }
       rest = rest.subspan(1);
     }

@@ -10,6 +10,7 @@
 
 #include "client/kvctl/base/document_parts.h"
 #include "client/kvctl/feed/named_parts.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -28,12 +29,9 @@ struct KeyCopy {
 // The replies of the source and of the target.
 Result<std::array<starling::RedisReply, 2>> read_both(const CopySides& sides,
                                                       const RedisCommand& command) {
-  auto source = sides.source.read({command});
-  auto target = source ? sides.target.read({command}) : source;
-  if (!target) {
-    return std::unexpected(target.error());
-  }
-  return std::array{std::move(source->front()), std::move(target->front())};
+  auto source = TRY(sides.source.read({command}));
+  auto target = TRY(sides.target.read({command}));
+  return std::array{std::move(source.front()), std::move(target.front())};
 }
 
 // `copy_page` handles up to so many parts, and returns true if no others follow. A page that fails
@@ -72,11 +70,8 @@ Result<std::vector<KeyChange>> scan_names(const KeyCopy& copy, MirrorSide& side,
   if (copy.type == "hash") {
     scan.emplace_back("NOVALUES");
   }
-  const auto replies = side.read({scan});
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
-  std::vector<starling::RedisReply> page = replies->front().list();
+  const auto replies = TRY(side.read({scan}));
+  std::vector<starling::RedisReply> page = replies.front().list();
   page.resize(2);
   cursor = page[0].text().value_or("0");
   Texts words = reply_texts(page[1]);
@@ -89,15 +84,12 @@ Result<std::vector<KeyChange>> scan_names(const KeyCopy& copy, MirrorSide& side,
 
 // If the key gets another type meanwhile, a feed names it again.
 Result<void> copy_named_elements(CopySides& sides, std::span<const KeyChange> names) {
-  const auto source = read_parts(sides.source, names);
-  const auto target = source ? read_parts(sides.target, names) : source;
-  if (!target) {
-    return std::unexpected(target.error());
-  }
-  if (std::ranges::any_of(*source, is_whole_read) || std::ranges::any_of(*target, is_whole_read)) {
+  const auto source = TRY(read_parts(sides.source, names));
+  const auto target = TRY(read_parts(sides.target, names));
+  if (std::ranges::any_of(source, is_whole_read) || std::ranges::any_of(target, is_whole_read)) {
     return {};
   }
-  return write_differences(sides, *source, *target);
+  return write_differences(sides, source, target);
 }
 
 // Compares the elements whose names this side has.
@@ -106,16 +98,11 @@ Result<void> copy_elements_of(const KeyCopy& copy, MirrorSide& side) {
   std::vector<KeyChange> names;  // a scan may return more than it was asked for
   return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
     if (names.empty()) {
-      auto page = scan_names(copy, side, cursor, count);
-      if (!page) {
-        return std::unexpected(page.error());
-      }
-      names = std::move(*page);
+      auto page = TRY(scan_names(copy, side, cursor, count));
+      names = std::move(page);
     }
     const auto some = std::span(names).last(std::min(count, names.size()));
-    if (const auto copied = copy_named_elements(copy.sides, some); !copied) {
-      return std::unexpected(copied.error());
-    }
+    TRY(copy_named_elements(copy.sides, some));
     names.resize(names.size() - some.size());
     return names.empty() && cursor == "0";
   });
@@ -123,8 +110,8 @@ Result<void> copy_elements_of(const KeyCopy& copy, MirrorSide& side) {
 
 // The elements of the target come first: a new key has none, so its copy reads each element once.
 Result<void> copy_elements(const KeyCopy& copy) {
-  const auto copied = copy.equalizes() ? copy_elements_of(copy, copy.sides.target) : Result<void>();
-  return copied ? copy_elements_of(copy, copy.sides.source) : copied;
+  TRY(copy.equalizes() ? copy_elements_of(copy, copy.sides.target) : Result<void>());
+  return copy_elements_of(copy, copy.sides.source);
 }
 
 // ---------------------------------------------------------------- lists
@@ -134,13 +121,10 @@ Result<void> copy_list(const KeyCopy& copy) {
   std::size_t from = 0;
   bool may_trim = copy.equalizes();
   return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
-    const auto pages = read_both(
-        copy.sides, {"LRANGE", copy.key, std::to_string(from), std::to_string(from + count - 1)});
-    if (!pages) {
-      return std::unexpected(pages.error());
-    }
-    const Texts source = reply_texts((*pages)[0]);
-    const Texts target = reply_texts((*pages)[1]);
+    const auto pages = TRY(read_both(
+        copy.sides, {"LRANGE", copy.key, std::to_string(from), std::to_string(from + count - 1)}));
+    const Texts source = reply_texts(pages[0]);
+    const Texts target = reply_texts(pages[1]);
     const auto [missing, wrong] = std::ranges::mismatch(source, target);
     std::vector<RedisCommand> writes;
     if (wrong != target.end()) {
@@ -156,9 +140,7 @@ Result<void> copy_list(const KeyCopy& copy) {
       push.insert(push.end(), missing, source.end());
       may_trim = true;
     }
-    if (const auto written = copy.sides.write(writes); !written) {
-      return std::unexpected(written.error());
-    }
+    TRY(copy.sides.write(writes));
     from += source.size();
     return source.empty();
   });
@@ -200,21 +182,15 @@ Result<void> copy_stream(const KeyCopy& copy) {
   std::string from = "-";
   return copy_pages(copy, [&](std::size_t count) -> Result<bool> {
     const auto pages =
-        read_both(copy.sides, {"XRANGE", copy.key, from, "+", "COUNT", std::to_string(count)});
-    if (!pages) {
-      return std::unexpected(pages.error());
-    }
-    const EntryPage source = entries_of(copy.key, (*pages)[0]);
-    const EntryPage target = entries_of(copy.key, (*pages)[1]);
+        TRY(read_both(copy.sides, {"XRANGE", copy.key, from, "+", "COUNT", std::to_string(count)}));
+    const EntryPage source = entries_of(copy.key, pages[0]);
+    const EntryPage target = entries_of(copy.key, pages[1]);
     const auto end_of = [&](const starling::RedisReply& range, const EntryPage& page) {
       return range.list().size() < count ? last_id : page.rbegin()->first;
     };
-    const EntryId end = std::min(end_of((*pages)[0], source), end_of((*pages)[1], target));
-    const auto done = write_differences(copy.sides, aligned_entries(source, target, end),
-                                        aligned_entries(target, source, end));
-    if (!done) {
-      return std::unexpected(done.error());
-    }
+    const EntryId end = std::min(end_of(pages[0], source), end_of(pages[1], target));
+    TRY(write_differences(copy.sides, aligned_entries(source, target, end),
+                          aligned_entries(target, source, end)));
     from = "(" + std::to_string(end.first) + "-" + std::to_string(end.second);
     return end == last_id;
   });
@@ -223,12 +199,9 @@ Result<void> copy_stream(const KeyCopy& copy) {
 // ---------------------------------------------------------------- types that are read whole
 
 Result<void> copy_remove_wins_set(const KeyCopy& copy) {
-  const auto members = read_both(copy.sides, {"CRDT.RWMEMBERS", copy.key});
-  if (!members) {
-    return std::unexpected(members.error());
-  }
-  const Texts source = reply_texts((*members)[0]);
-  const Texts target = reply_texts((*members)[1]);
+  const auto members = TRY(read_both(copy.sides, {"CRDT.RWMEMBERS", copy.key}));
+  const Texts source = reply_texts(members[0]);
+  const Texts target = reply_texts(members[1]);
   const auto write_each = [&](const char* command, const Texts& of, const Texts& unless_in) {
     Texts left;
     std::ranges::set_difference(of, unless_in, std::back_inserter(left));  // both come sorted
@@ -237,15 +210,13 @@ Result<void> copy_remove_wins_set(const KeyCopy& copy) {
       for (const std::string& member : std::span(left).last(std::min(count, left.size()))) {
         writes.push_back({command, copy.key, member});
       }
-      if (const auto written = copy.sides.write(writes); !written) {
-        return std::unexpected(written.error());
-      }
+      TRY(copy.sides.write(writes));
       left.resize(left.size() - writes.size());
       return left.empty();
     });
   };
-  const auto removed = copy.equalizes() ? write_each("CRDT.RWREM", target, source) : Result<void>();
-  return removed ? write_each("CRDT.RWADD", source, target) : removed;
+  TRY(copy.equalizes() ? write_each("CRDT.RWREM", target, source) : Result<void>());
+  return write_each("CRDT.RWADD", source, target);
 }
 
 // A document that the target cannot read within its --command-memory is compared by the node.
@@ -264,16 +235,13 @@ Result<bool> target_holds(const KeyCopy& copy, const std::string& document) {
 // Only native commands take a document that has grown beyond --max-value.
 Result<void> copy_document(const KeyCopy& copy) {
   MirrorSide& target = copy.sides.target;
-  const auto read = copy.sides.source.read({{"JSON.GET", copy.key}});
-  const auto exists = read ? target.read({{"EXISTS", copy.key}}) : read;
-  if (!exists) {
-    return std::unexpected(exists.error());
-  }
-  const auto source = read->front().text();
+  const auto read = TRY(copy.sides.source.read({{"JSON.GET", copy.key}}));
+  const auto exists = TRY(target.read({{"EXISTS", copy.key}}));
+  const auto source = read.front().text();
   if (!source) {
     return {};
   }
-  if (!copy.equalizes() && exists->front().number() != 0) {
+  if (!copy.equalizes() && exists.front().number() != 0) {
     const auto is_unfinished = is_unfinished_document(target.client(), target.db(), copy.key);
     if (!is_unfinished || !*is_unfinished) {
       return is_unfinished ? Result<void>() : std::unexpected(is_unfinished.error());
@@ -281,9 +249,7 @@ Result<void> copy_document(const KeyCopy& copy) {
   }
   auto is_equal = target_holds(copy, *source);
   if (is_equal && !*is_equal) {
-    if (auto allowed = copy.sides.before_write(); !allowed) {
-      return allowed;
-    }
+    TRY(copy.sides.before_write());
     copy.sides.written_keys.insert(copy.key);
     const auto written =
         start_in_parts(target.client(), {{CommandCode::json_set, target.db(), copy.key, {*source}}},

@@ -13,6 +13,7 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/prefix_mirror.h"
 #include "client/kvctl/feed/service.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -79,11 +80,8 @@ std::expected<Globals, std::string> hub_globals(const Globals& edge, const Invoc
   }
   if (!file.empty()) {
     hub.user = call.option("--hub-user", "default");
-    auto password = read_password(file, hub.user);
-    if (!password) {
-      return std::unexpected(std::move(password.error()));
-    }
-    hub.password = std::move(*password);
+    auto password = TRY(read_password(file, hub.user));
+    hub.password = std::move(password);
   }
   return hub;
 }

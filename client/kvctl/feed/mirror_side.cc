@@ -5,16 +5,15 @@
 #include <utility>
 
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
 
 Result<std::int64_t> unix_ms_of(MirrorSide& side) {
-  const auto time = side.client().call<FromRedis<starling::RedisReply>>(keyless_command({"TIME"}));
-  if (!time) {
-    return std::unexpected(time.error());
-  }
-  std::vector<starling::RedisReply> parts = time->list();
+  const auto time =
+      TRY(side.client().call<FromRedis<starling::RedisReply>>(keyless_command({"TIME"})));
+  std::vector<starling::RedisReply> parts = time.list();
   parts.resize(2);
   return std::strtoll(parts[0].text().value_or("").c_str(), nullptr, 10) * 1000 +
          std::strtoll(parts[1].text().value_or("").c_str(), nullptr, 10) / 1000;
@@ -60,8 +59,8 @@ Result<MirrorSide::CursorState> MirrorSide::resume(std::string cursor) {
 // To a user without the permission for the keys, the feed would show an empty prefix.
 Result<void> MirrorSide::restart() {
   follow({});
-  const auto allowed = read({{"EXISTS", scope_.prefix}});
-  return allowed ? Result<void>() : std::unexpected(allowed.error());
+  TRY(read({{"EXISTS", scope_.prefix}}));
+  return {};
 }
 
 Result<std::vector<KeyChange>> MirrorSide::next(std::chrono::milliseconds timeout) {

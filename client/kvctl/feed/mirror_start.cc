@@ -9,6 +9,7 @@
 
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/adoption.h"
+#include "common/try.h"
 
 namespace starling::cli {
 
@@ -29,39 +30,31 @@ MirrorStart::MirrorStart(const Globals& globals, const MirrorPlan& plan, MirrorS
 
 // The count of the hub is read first, so it never exceeds that of an intact edge.
 Result<MirrorStart::Way> MirrorStart::prepare() {
-  if (const auto checked = check_eviction(); !checked) {
-    return std::unexpected(checked.error());
+  TRY(check_eviction());
+  const auto uploads = TRY(plan_.is_up ? guard_.uploads_at_hub() : std::nullopt);
+  TRY(state_.load());
+  const auto skew = TRY(measure_clock_skew(edge_, hub_, state_->clock_skew_ms));
+  hub_.set_clock_skew(skew);
+  Way way = Way::compare_all;
+  if (state_->owner_cursor.empty()) {
+    TRY(begin_without_cursors());
+  } else {
+    way = TRY(begin_with_cursors(uploads));
   }
-  const auto uploads = plan_.is_up ? guard_.uploads_at_hub() : std::nullopt;
-  const auto loaded = uploads ? state_.load() : std::unexpected(uploads.error());
-  const auto skew = loaded ? measure_clock_skew(edge_, hub_, state_->clock_skew_ms)
-                           : std::unexpected(loaded.error());
-  if (!skew) {
-    return std::unexpected(skew.error());
-  }
-  hub_.set_clock_skew(*skew);
-  Result<Way> way = Way::compare_all;
-  if (!state_->owner_cursor.empty()) {
-    way = begin_with_cursors(*uploads);
-  } else if (const auto begun = begin_without_cursors(); !begun) {
-    way = std::unexpected(begun.error());
-  }
-  state_->uploads = std::max(state_->uploads, uploads->value_or(0));
+  state_->uploads = std::max(state_->uploads, uploads.value_or(0));
   return way;
 }
 
 // A restart resets the counter of evicted keys, so the setting alone already requires an adoption.
 Result<void> MirrorStart::check_eviction() {
-  const auto evicts = guard_.edge_evicts();
-  if (evicts && !*evicts) {
-    const bool has_uploaded = plan_.is_up && !state_->owner_cursor.empty();
-    const auto checked = has_uploaded ? guard_.check_evictions() : Result<void>();
-    return checked || checked.error().code == ErrorCode::behind ? Result<void>() : checked;
+  const bool evicts = TRY(guard_.edge_evicts());
+  if (!evicts) {
+    if (plan_.is_up && !state_->owner_cursor.empty()) {
+      TRY(guard_.note_evictions());
+    }
+    return {};
   }
-  const auto required = evicts ? guard_.require_adoption() : std::unexpected(evicts.error());
-  if (!required) {
-    return required;
-  }
+  TRY(guard_.require_adoption());
   return refuse("the edge evicts keys",
                 "the mirror would delete them at the hub, or download them again and again",
                 "start the edge without --max-data, or with --maxmemory-policy noeviction");
@@ -71,22 +64,19 @@ Result<void> MirrorStart::check_eviction() {
 
 // The owner may be an edge with a new disk, or the wrong hub.
 Result<void> MirrorStart::begin_without_cursors() {
-  const auto checked = check_new_hub();
-  const auto evicted = checked ? guard_.evicted_keys() : std::unexpected(checked.error());
-  const auto has_keys = evicted ? copy_has_keys() : std::unexpected(evicted.error());
-  if (!has_keys) {
-    return std::unexpected(has_keys.error());
-  }
-  state_->evicted_keys = *evicted;
-  if (*has_keys && plan_.is_up && plan_.adopts) {
+  TRY(check_new_hub());
+  const auto evicted = TRY(guard_.evicted_keys());
+  const auto has_keys = TRY(copy_has_keys());
+  state_->evicted_keys = evicted;
+  if (has_keys && plan_.is_up && plan_.adopts) {
     return adopt_missing();
   }
-  if (*has_keys && state_->is_adopting) {
+  if (has_keys && state_->is_adopting) {
     return refuse("the hub has keys with this prefix that the edge may lack",
                   "the edge has evicted keys, or an adoption has not ended",
                   "--adopt downloads them");
   }
-  if (!*has_keys || plan_.overwrites) {
+  if (!has_keys || plan_.overwrites) {
     return {};
   }
   if (plan_.is_up) {
@@ -103,38 +93,30 @@ Result<void> MirrorStart::begin_without_cursors() {
 Result<void> MirrorStart::check_new_hub() {
   MirrorSide of_edge(MirrorSide::Role::edge, plan_.edge, {.prefix = plan_.prefix, .db = plan_.db},
                      link_);
-  const auto begun = of_edge.restart();
-  const auto at_hub = begun ? hub_.resume(of_edge.cursor()) : std::unexpected(begun.error());
-  if (at_hub && *at_hub != CursorState::foreign) {
+  TRY(of_edge.restart());
+  const CursorState at_hub = TRY(hub_.resume(of_edge.cursor()));
+  if (at_hub != CursorState::foreign) {
     return refuse("the edge is a member of the hub", "each write would be a new change",
                   "check -n and --hub");
   }
-  return at_hub ? hub_.restart() : std::unexpected(at_hub.error());
+  return hub_.restart();
 }
 
 // A stream without entries does not count: a worker may have created it with its consumer group.
 Result<bool> MirrorStart::copy_has_keys() {
   MirrorSide& copy = plan_.is_up ? hub_ : edge_;
-  if (const auto begun = copy.restart(); !begun) {
-    return std::unexpected(begun.error());
-  }
+  TRY(copy.restart());
   while (copy.is_scanning()) {
-    const auto changes = copy.next();
-    if (!changes) {
-      return std::unexpected(changes.error());
-    }
+    const auto changes = TRY(copy.next());
     std::vector<RedisCommand> lengths;
-    for (const KeyChange& change : *changes) {
+    for (const KeyChange& change : changes) {
       if (change.type != "stream") {
         return true;
       }
       lengths.push_back({"XLEN", change.key});
     }
-    const auto replies = copy.read(lengths);
-    if (!replies) {
-      return std::unexpected(replies.error());
-    }
-    if (std::ranges::any_of(*replies, [](const auto& length) { return length.number() != 0; })) {
+    const auto replies = TRY(copy.read(lengths));
+    if (std::ranges::any_of(replies, [](const auto& length) { return length.number() != 0; })) {
       return true;
     }
   }
@@ -143,19 +125,19 @@ Result<bool> MirrorStart::copy_has_keys() {
 
 Result<void> MirrorStart::adopt_missing() {
   const bool has_begun = std::exchange(state_->is_adopting, true) && !state_->copy_cursor.empty();
-  const auto cursor = has_begun ? hub_.resume(state_->copy_cursor) : CursorState::expired;
-  if (!cursor) {
-    return std::unexpected(cursor.error());
+  const auto cursor = TRY(has_begun ? hub_.resume(state_->copy_cursor) : CursorState::expired);
+  if (cursor != CursorState::valid) {
+    TRY(hub_.restart());
   }
-  const auto ready = *cursor == CursorState::valid ? Result<void>() : hub_.restart();
-  return ready ? check_adopted(adopt_missing_keys(hub_, edge_, link_, state_)) : ready;
+  return check_adopted(adopt_missing_keys(hub_, edge_, link_, state_));
 }
 
-Result<void> MirrorStart::check_adopted(const Result<RefusedKeys>& refused) {
-  if (!refused || refused->empty()) {
-    return refused ? Result<void>() : std::unexpected(refused.error());
+Result<void> MirrorStart::check_adopted(Result<RefusedKeys> outcome) {
+  const RefusedKeys refused = TRY(std::move(outcome));
+  if (refused.empty()) {
+    return {};
   }
-  const auto& [key, reason] = *refused->begin();
+  const auto& [key, reason] = *refused.begin();
   return refuse(fmt::format("the edge cannot adopt {}: {}", escaped_key(key), escaped(reason)),
                 "the mirror would then undo this key at the hub",
                 "raise the limit at the edge, or shrink the key");
@@ -165,45 +147,37 @@ Result<void> MirrorStart::check_adopted(const Result<RefusedKeys>& refused) {
 
 Result<MirrorStart::Way> MirrorStart::begin_with_cursors(
     std::optional<std::uint64_t> uploads_at_hub) {
-  const auto of_edge = edge_.resume(plan_.is_up ? state_->owner_cursor : state_->copy_cursor);
-  const auto of_hub =
-      of_edge ? hub_.resume(plan_.is_up ? state_->copy_cursor : state_->owner_cursor) : of_edge;
-  if (!of_hub) {
-    return std::unexpected(of_hub.error());
-  }
+  const auto of_edge = TRY(edge_.resume(plan_.is_up ? state_->owner_cursor : state_->copy_cursor));
+  const auto of_hub = TRY(hub_.resume(plan_.is_up ? state_->copy_cursor : state_->owner_cursor));
   const bool edge_is_older = plan_.is_up && (uploads_at_hub ? *uploads_at_hub > state_->uploads
-                                                            : *of_edge == CursorState::foreign);
+                                                            : of_edge == CursorState::foreign);
   // Without the writes that it lacks, the side that is read would take the other one back in time.
-  if ((!plan_.is_up || edge_is_older ? *of_hub : *of_edge) == CursorState::behind &&
+  if ((!plan_.is_up || edge_is_older ? of_hub : of_edge) == CursorState::behind &&
       !plan_.overwrites) {
     return std::unexpected(Error{ErrorCode::behind,
                                  "no reachable node has all writes that the mirror has seen; a "
                                  "member that has them must return, or be forgotten"});
   }
-  auto done = *of_hub == CursorState::foreign ? check_new_hub() : Result<void>();
-  if (done && edge_is_older) {
-    done = catch_up_with_hub(*of_hub, uploads_at_hub.value_or(0));
-  } else if (done && *of_hub == CursorState::foreign && !plan_.overwrites) {
-    done = accept_other_hub();
+  if (of_hub == CursorState::foreign) {
+    TRY(check_new_hub());
   }
-  if (!done) {
-    return std::unexpected(done.error());
+  if (edge_is_older) {
+    TRY(catch_up_with_hub(of_hub, uploads_at_hub.value_or(0)));
+  } else if (of_hub == CursorState::foreign && !plan_.overwrites) {
+    TRY(accept_other_hub());
   }
-  const bool resumes = *of_edge == CursorState::valid && *of_hub == CursorState::valid &&
+  const bool resumes = of_edge == CursorState::valid && of_hub == CursorState::valid &&
                        !edge_is_older && !plan_.overwrites;
   return resumes ? Way::resume : Way::compare_all;
 }
 
-// A mirror that runs stores its cursors at least every ten seconds.
+// A mirror that runs stores its cursors every few seconds.
 Result<void> MirrorStart::check_no_other_mirror() {
   using namespace std::chrono_literals;
   for (auto waited = 0ms; state_->hub != plan_.hub_addresses && waited < 12s; waited += 200ms) {
     std::this_thread::sleep_for(200ms);
-    const auto has_changed = state_.load();
-    if (!has_changed) {
-      return std::unexpected(has_changed.error());
-    }
-    if (*has_changed) {
+    const auto has_changed = TRY(state_.load());
+    if (has_changed) {
       return refuse("another mirror copies this prefix, with another hub",
                     "both would keep their cursors in the same key",
                     "give this one a name with --hub-name");
@@ -213,9 +187,9 @@ Result<void> MirrorStart::check_no_other_mirror() {
 }
 
 Result<void> MirrorStart::accept_other_hub() {
-  const auto has_keys = copy_has_keys();
-  if (!has_keys || !*has_keys) {
-    return has_keys ? check_no_other_mirror() : std::unexpected(has_keys.error());
+  const bool has_keys = TRY(copy_has_keys());
+  if (!has_keys) {
+    return check_no_other_mirror();
   }
   return refuse(
       fmt::format("the {} has keys with this prefix, which the mirror might delete",
@@ -238,8 +212,8 @@ Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t up
                fmt::format("{}; downloading its later uploads. The keys that they replace stay for "
                            "a week, with the prefix {}",
                            cause, kept));
-    auto adopted = edge_.restart();
-    adopted = adopted ? check_adopted(adopt_later_uploads(hub_, edge_, link_, kept)) : adopted;
+    TRY(edge_.restart());
+    auto adopted = check_adopted(adopt_later_uploads(hub_, edge_, link_, kept));
     if (adopted || adopted.error().reason != ErrorReason::cursor_expired) {
       return adopted;
     }
@@ -248,9 +222,9 @@ Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t up
                   "--adopt downloads the later uploads first");
   }
   // A hub with a count but no keys has received their deletes.
-  const auto may_be_newer = uploads_at_hub > 0 ? true : copy_has_keys();
-  if (!may_be_newer || !*may_be_newer || plan_.overwrites) {
-    return may_be_newer ? Result<void>() : std::unexpected(may_be_newer.error());
+  const bool may_be_newer = TRY(uploads_at_hub > 0 ? true : copy_has_keys());
+  if (!may_be_newer || plan_.overwrites) {
+    return {};
   }
   return refuse("the hub may have newer keys with this prefix than the edge",
                 cause + ", and the hub no longer knows the changes since then",

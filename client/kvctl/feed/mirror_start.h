@@ -44,7 +44,7 @@ class MirrorStart {
   [[nodiscard]] Result<void> accept_other_hub();
   [[nodiscard]] Result<void> adopt_missing();
   [[nodiscard]] Result<void> catch_up_with_hub(CursorState of_hub, std::uint64_t uploads_at_hub);
-  [[nodiscard]] Result<void> check_adopted(const Result<RefusedKeys>& refused);
+  [[nodiscard]] Result<void> check_adopted(Result<RefusedKeys> outcome);
   [[nodiscard]] Result<bool> copy_has_keys();
   [[nodiscard]] std::string overwrite_with(std::string_view direction) const;
   [[nodiscard]] std::unexpected<Error> refuse(std::string what, std::string cause,

@@ -4,6 +4,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "common/try.h"
+
 namespace starling::cli {
 
 MirrorState MirrorState::decode(const std::string& text) {
@@ -33,12 +35,9 @@ std::string MirrorState::encode() const {
 }
 
 Result<bool> StoredMirrorState::load() {
-  auto text = edge_.string(plan_.state_key(), plan_.db).get();
-  if (!text) {
-    return std::unexpected(std::move(text.error()));
-  }
-  state_ = MirrorState::decode(text->value_or(""));
-  return std::exchange(stored_text_, *text) != *text;
+  auto text = TRY(edge_.string(plan_.state_key(), plan_.db).get());
+  state_ = MirrorState::decode(text.value_or(""));
+  return std::exchange(stored_text_, text) != text;
 }
 
 Result<void> StoredMirrorState::store() {

@@ -14,6 +14,7 @@
 #include "client/kvctl/feed/mqtt_bridge.h"
 #include "client/kvctl/feed/mqtt_session.h"
 #include "client/kvctl/os/random_id.h"
+#include "common/try.h"
 #include "wire/text/hex.h"
 #include "wire/text/percent.h"
 
@@ -160,16 +161,13 @@ class ChangePublisher {
   // ---------------------------------------------------------------- the node
 
   [[nodiscard]] Result<void> take_changes() {
-    auto changes = watch_.next(listed_.empty() ? 200ms : 0ms);
-    if (!changes) {
-      return std::unexpected(changes.error());
-    }
+    auto changes = TRY(watch_.next(listed_.empty() ? 200ms : 0ms));
     while (!field_ends_.empty() && field_ends_.begin()->first <= Clock::now()) {
       const std::string key = field_ends_.begin()->second;
       forget_field_end(key);
       unread_[key] = "hash";
     }
-    for (KeyChange& change : *changes) {
+    for (KeyChange& change : changes) {
       using enum KeyChange::Kind;
       const std::string key = change.key;
       if (change.kind == reset) {
@@ -216,11 +214,8 @@ class ChangePublisher {
         reads.push_back({"PTTL", key});
       }
     }
-    const auto ttls = watch_.run(std::move(reads));
-    if (!ttls) {
-      return std::unexpected(ttls.error());
-    }
-    auto next = ttls->begin();
+    const auto ttls = TRY(watch_.run(std::move(reads)));
+    auto next = ttls.begin();
     for (const auto& [key, change] : std::exchange(strings_, {})) {
       const std::int64_t ttl_ms = change.expires_at_ms ? number_or_none(*next++) : -1;
       publish(key, ttl_ms == -2 ? std::string_view() : change.value,
@@ -235,9 +230,7 @@ class ChangePublisher {
     for (const auto until = Clock::now() + 1s;
          !unread_.empty() && queued_bytes_ < max_queued_bytes && Clock::now() < until;) {
       const auto& [key, type] = *unread_.begin();
-      if (auto done = publish_unread_key(key, type); !done) {
-        return done;
-      }
+      TRY(publish_unread_key(key, type));
       unread_.erase(unread_.begin());
     }
     return {};
@@ -264,9 +257,7 @@ class ChangePublisher {
     }
     const std::string payload = payload_of_reply(read[0], *replies->back());
     if (type == "hash") {
-      if (auto noted = note_field_end(key, std::move(*replies->back())); !noted) {
-        return noted;
-      }
+      TRY(note_field_end(key, std::move(*replies->back())));
     }
     const std::int64_t ttl_ms = number_or_none((*replies)[0]);
     const std::int64_t unix_ms = number_or_none((*replies)[1]);
@@ -297,11 +288,8 @@ class ChangePublisher {
       for (std::size_t i = begin; i < begin + count; ++i) {
         read.push_back((*words)[2 * i].text().value_or(""));
       }
-      const auto ttls = watch_.run({std::move(read)});
-      if (!ttls) {
-        return std::unexpected(ttls.error());
-      }
-      for (const auto& ttl : ttls->front().value_or(starling::RedisReply()).list()) {
+      const auto ttls = TRY(watch_.run({std::move(read)}));
+      for (const auto& ttl : ttls.front().value_or(starling::RedisReply()).list()) {
         if (const std::int64_t ms = ttl.number().value_or(-1); ms != -1) {
           first_ms = std::min(first_ms, ms);
           has_end = true;

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "common/try.h"
+
 namespace starling::cli {
 namespace {
 
@@ -100,15 +102,12 @@ Result<void> add_entries(CopySides& sides, PartNames entries) {
   for (const KeyChange& entry : entries) {
     sides.add_write(entry, adds);
   }
-  const auto replies = sides.try_write(adds);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(sides.try_write(adds));
   std::vector<Command> puts;
   std::vector<RedisCommand> reads;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < adds.size(); ++i) {
-    if (const RedisCommand& add = adds[i]; !(*replies)[i]) {
+    if (const RedisCommand& add = adds[i]; !replies[i]) {
       puts.push_back(
           {CommandCode::stream_put, sides.target.db(), add[1], {add.begin() + 2, add.end()}});
       reads.push_back({"XRANGE", add[1], add[2], add[2]});
@@ -120,18 +119,12 @@ Result<void> add_entries(CopySides& sides, PartNames entries) {
       ++to;
     }
     const auto of_key = std::span(puts).subspan(from, to - from);
-    const auto written = sides.target.client().execute({of_key.begin(), of_key.end()},
-                                                       sides.target.native_call(bytes));
-    if (!written) {
-      return std::unexpected(written.error());
-    }
+    TRY(sides.target.client().execute({of_key.begin(), of_key.end()},
+                                      sides.target.native_call(bytes)));
   }
-  const auto found = sides.target.read(reads);
-  if (!found) {
-    return std::unexpected(found.error());
-  }
+  const auto found = TRY(sides.target.read(reads));
   const bool has_all = std::ranges::none_of(
-      *found, [](const starling::RedisReply& range) { return range.list().empty(); });
+      found, [](const starling::RedisReply& range) { return range.list().empty(); });
   return has_all ? Result<void>() : std::unexpected(gone_after_write(reads.front()));
 }
 
@@ -151,17 +144,14 @@ Result<std::vector<KeyChange>> read_parts(MirrorSide& side, std::span<const KeyC
     groups.emplace_back(group, reads.size());
     std::ranges::move(reads, std::back_inserter(commands));
   }
-  const auto replies = side.run(commands);
-  if (!replies) {
-    return std::unexpected(replies.error());
-  }
+  const auto replies = TRY(side.run(commands));
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    if (const auto& reply = (*replies)[i]; !reply && reply.error().code != ErrorCode::wrong_type) {
+    if (const auto& reply = replies[i]; !reply && reply.error().code != ErrorCode::wrong_type) {
       return std::unexpected(error_of_command(commands[i], reply.error()));
     }
   }
   std::vector<KeyChange> parts;
-  std::span<const Result<starling::RedisReply>> unread = *replies;
+  std::span<const Result<starling::RedisReply>> unread = replies;
   for (const auto& [group, count] : groups) {
     append_parts(side, group, unread.first(count), parts);
     unread = unread.subspan(count);
@@ -183,8 +173,8 @@ Result<void> write_differences(CopySides& sides, std::span<const KeyChange> want
       writes.push_back(absent_element(wanted[i]));
     }
   }
-  const auto written = sides.write_changes(writes);
-  return written ? add_entries(sides, entries) : written;
+  TRY(sides.write_changes(writes));
+  return add_entries(sides, entries);
 }
 
 KeyChange entry_change(const std::string& key, const starling::RedisReply& entry) {

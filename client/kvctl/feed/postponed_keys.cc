@@ -8,6 +8,7 @@
 
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/mirror_start.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -31,12 +32,9 @@ PostponedKeys::PostponedKeys(const Globals& globals, const MirrorPlan& plan, Ser
       set_key_(fmt::format("{}refused:{}", mirror_state_prefix, plan.id())) {}
 
 Result<void> PostponedKeys::load(Client& edge) {
-  const auto members = edge.command({"SMEMBERS", set_key_}, plan_.db);
-  if (!members) {
-    return std::unexpected(members.error());
-  }
+  const auto members = TRY(edge.command({"SMEMBERS", set_key_}, plan_.db));
   std::map<std::string, Postponed> known = std::exchange(keys_, {});
-  for (const starling::RedisReply& member : members->list()) {
+  for (const starling::RedisReply& member : members.list()) {
     const std::string key = member.text().value_or("");
     keys_.emplace(key, std::move(known[key]));
   }
@@ -106,9 +104,7 @@ Result<void> PostponedKeys::note_repaired(Client& edge, const std::string& key) 
 Result<void> PostponedKeys::postpone(Client& edge, const std::string& key,
                                      const std::string& reason) {
   if (!keys_.contains(key)) {
-    if (const auto added = edge.command({"SADD", set_key_, key}, plan_.db); !added) {
-      return std::unexpected(added.error());
-    }
+    TRY(edge.command({"SADD", set_key_, key}, plan_.db));
   }
   Postponed& postponed = keys_[key];
   if (postponed.reason != reason) {
@@ -124,9 +120,7 @@ Result<void> PostponedKeys::postpone(Client& edge, const std::string& key,
 }
 
 Result<void> PostponedKeys::settle(Client& edge, const std::string& key) {
-  if (const auto removed = edge.command({"SREM", set_key_, key}, plan_.db); !removed) {
-    return std::unexpected(removed.error());
-  }
+  TRY(edge.command({"SREM", set_key_, key}, plan_.db));
   keys_.erase(key);
   print_note(globals_, mirror_subject(plan_), escaped_key(key) + " is copied now");
   update_report();

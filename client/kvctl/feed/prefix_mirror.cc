@@ -14,6 +14,7 @@
 #include "client/kvctl/feed/change_copier.h"
 #include "client/kvctl/feed/mirror_start.h"
 #include "client/kvctl/feed/postponed_keys.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -74,31 +75,20 @@ class PrefixMirror {
 };
 
 Result<void> PrefixMirror::follow() {
-  auto done = begin();
-  const auto is_equal = [&] {
-    return owner_.is_caught_up() && copy_.is_caught_up() && !has_unseen_writes_;
-  };
-  while (done) {
-    done = round();
-    if (!done && done.error().reason == ErrorReason::cursor_expired) {
-      print_note(globals_, mirror_subject(plan_), "a feed has expired or was flushed");
-    } else if (done && plan_.is_once && is_equal()) {
-      break;
-    }
-  }
-  return done;
+  TRY(begin());
+  do {
+    TRY(round());
+  } while (!plan_.is_once || !owner_.is_caught_up() || !copy_.is_caught_up() || has_unseen_writes_);
+  return {};
 }
 
 // After a large step of a clock, the expiry times at the copy are wrong.
 Result<void> PrefixMirror::begin() {
   constexpr std::int64_t max_clock_step_ms = 10'000;
-  const auto loaded = state_.load();
+  TRY(state_.load());
   report_unread();
-  const auto way = loaded ? start_.prepare() : std::unexpected(loaded.error());
-  const auto done = way ? postponed_.load(edge_.client()) : std::unexpected(way.error());
-  if (!done) {
-    return done;
-  }
+  const auto way = TRY(start_.prepare());
+  TRY(postponed_.load(edge_.client()));
   const std::int64_t skew_ms = hub_.clock_skew_ms();
   const bool has_stepped =
       std::abs(std::exchange(state_->clock_skew_ms, skew_ms) - skew_ms) > max_clock_step_ms;
@@ -107,15 +97,15 @@ Result<void> PrefixMirror::begin() {
                fmt::format("the clock of the hub is {} s {} that of the edge; TTLs are converted",
                            std::abs(skew_ms) / 1000, skew_ms < 0 ? "behind" : "ahead of"));
   }
-  return *way == MirrorStart::Way::resume && !has_stepped ? Result<void>() : compare_all();
+  return way == MirrorStart::Way::resume && !has_stepped ? Result<void>() : compare_all();
 }
 
 // Each side names all of its keys, so the mirror needs no list of them.
 Result<void> PrefixMirror::compare_all() {
-  auto done = owner_.restart();
-  done = done ? copy_.restart() : done;
+  TRY(owner_.restart());
+  TRY(copy_.restart());
   state_->is_adopting = false;
-  return done ? store_cursors() : done;
+  return store_cursors();
 }
 
 // ---------------------------------------------------------------- a round
@@ -125,31 +115,25 @@ Result<void> PrefixMirror::round() {
   const bool was_scanning = is_scanning();
   const bool owner_was_scanning = owner_.is_scanning();
   const bool may_wait = owner_.is_caught_up() && copy_.is_caught_up() && !plan_.is_once;
-  auto changes = owner_.next(!may_wait ? 0s : plan_.is_up ? 1s : 5s);
-  if (!changes) {
-    return std::unexpected(changes.error());
-  }
+  auto changes = TRY(owner_.next(!may_wait ? 0s : plan_.is_up ? 1s : 5s));
   const auto read_at = Clock::now();
-  const bool has_changes = !changes->empty();
-  auto done = follow_owner(std::move(*changes), owner_was_scanning);
-  if (done && report_ != nullptr) {
+  const bool has_changes = !changes.empty();
+  TRY(follow_owner(std::move(changes), owner_was_scanning));
+  if (report_ != nullptr) {
     report_->set_backlog(0);
     if (owner_.is_caught_up()) {
       report_->note_caught_up(read_at);
     }
   }
   const bool has_written = has_unseen_writes_;
-  if (done && (has_written || !may_wait || !plan_.is_up || read_at > copy_read_at_ + 5s)) {
-    done = follow_copy();
+  if (has_written || !may_wait || !plan_.is_up || read_at > copy_read_at_ + 5s) {
+    TRY(follow_copy());
   }
-  done = done ? guard_.end_round() : done;
-  if (done && (has_changes || has_written || !may_wait || Clock::now() > stored_at_ + 4s)) {
-    done = store_cursors();
+  TRY(guard_.end_round());
+  if (has_changes || has_written || !may_wait || Clock::now() > stored_at_ + 4s) {
+    TRY(store_cursors());
   }
-  done = done ? follow_clocks() : done;
-  if (!done) {
-    return done;
-  }
+  TRY(follow_clocks());
   link_.note_success();
   if (was_scanning && !is_scanning()) {
     compared_streams_.clear();
@@ -180,11 +164,8 @@ Result<void> PrefixMirror::follow_owner(std::vector<KeyChange> changes, bool is_
     (is_scan && change.kind == KeyChange::Kind::set ? strings : others)
         .push_back(std::move(change));
   }
-  auto done = copy_changes(sides_, std::move(others), whole_keys);
-  done = done ? compare_changes(sides_, owner_, std::move(strings), whole_keys) : done;
-  if (!done) {
-    return done;
-  }
+  TRY(copy_changes(sides_, std::move(others), whole_keys));
+  TRY(compare_changes(sides_, owner_, std::move(strings), whole_keys));
   std::erase_if(whole_keys, [&](const std::string& key) { return postponed_.contains(key); });
   whole_keys.merge(postponed_.due());
   return compare_keys(whole_keys);
@@ -195,13 +176,10 @@ Result<void> PrefixMirror::follow_copy() {
   constexpr int max_pages = 64;
   for (int page = 0; page < max_pages; ++page) {
     const bool is_scan = is_scanning();
-    auto changes = copy_.next();
-    if (!changes) {
-      return std::unexpected(changes.error());
-    }
+    auto changes = TRY(copy_.next());
     copy_read_at_ = Clock::now();
-    sides_.echoes.remove_from(*changes);
-    std::erase_if(*changes, [&](const auto& change) { return postponed_.contains(change.key); });
+    sides_.echoes.remove_from(changes);
+    std::erase_if(changes, [&](const auto& change) { return postponed_.contains(change.key); });
     const bool is_last = copy_.is_caught_up();
     if (is_last) {
       sides_.echoes.clear();
@@ -209,15 +187,15 @@ Result<void> PrefixMirror::follow_copy() {
     }
     Keys whole_keys;
     sides_.written_keys.clear();
-    auto done = compare_changes(sides_, copy_, std::move(*changes), whole_keys);
+    TRY(compare_changes(sides_, copy_, std::move(changes), whole_keys));
     Keys repaired = sides_.written_keys;
-    done = done ? compare_keys(whole_keys) : done;
+    TRY(compare_keys(whole_keys));
     repaired.merge(sides_.written_keys);
-    for (auto key = repaired.begin(); done && !is_scan && key != repaired.end(); ++key) {
-      done = postponed_.note_repaired(edge_.client(), *key);
+    for (auto key = repaired.begin(); !is_scan && key != repaired.end(); ++key) {
+      TRY(postponed_.note_repaired(edge_.client(), *key));
     }
-    if (!done || is_last || is_scan || !repaired.empty()) {
-      return done;
+    if (is_last || is_scan || !repaired.empty()) {
+      break;
     }
   }
   return {};
@@ -225,9 +203,8 @@ Result<void> PrefixMirror::follow_copy() {
 
 Result<void> PrefixMirror::compare_keys(const Keys& keys) {
   sides_.written_keys.clear();
-  const auto refused = copy_keys(sides_, keys);
-  return refused ? postponed_.note_compared(edge_.client(), keys, *refused, sides_.written_keys)
-                 : std::unexpected(refused.error());
+  const auto refused = TRY(copy_keys(sides_, keys));
+  return postponed_.note_compared(edge_.client(), keys, refused, sides_.written_keys);
 }
 
 Result<void> PrefixMirror::before_write() {
@@ -242,11 +219,11 @@ Result<void> PrefixMirror::follow_clocks() {
     return {};
   }
   clocks_read_at_ = Clock::now();
-  const auto skew_ms = measure_clock_skew(edge_, hub_, hub_.clock_skew_ms());
-  if (skew_ms && *skew_ms != hub_.clock_skew_ms()) {
+  const std::int64_t skew_ms = TRY(measure_clock_skew(edge_, hub_, hub_.clock_skew_ms()));
+  if (skew_ms != hub_.clock_skew_ms()) {
     return std::unexpected(Error{ErrorCode::behind, "a clock has changed"});
   }
-  return skew_ms ? Result<void>() : std::unexpected(skew_ms.error());
+  return {};
 }
 
 Result<void> PrefixMirror::store_cursors() {
@@ -301,6 +278,7 @@ std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan) {
     }
     const Error& error = followed.error();
     if (error.reason == ErrorReason::cursor_expired) {
+      print_note(globals, mirror_subject(plan), "a feed has expired or was flushed");
       continue;  // the next start compares all keys
     }
     if (mirror.refusal() || !may_pass(error) || plan.is_once) {

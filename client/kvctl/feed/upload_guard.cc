@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 
 namespace starling::cli {
@@ -17,12 +18,9 @@ std::string upload_count_key(const MirrorPlan& plan) {
 }  // namespace
 
 Result<std::optional<std::uint64_t>> UploadGuard::uploads_at_hub() {
-  const auto text = hub_.client().string(upload_count_key(plan_), internal_db).get();
-  if (!text) {
-    return std::unexpected(text.error());
-  }
-  return *text ? std::optional<std::uint64_t>(std::strtoull((*text)->c_str(), nullptr, 10))
-               : std::nullopt;
+  const auto text = TRY(hub_.client().string(upload_count_key(plan_), internal_db).get());
+  return text ? std::optional<std::uint64_t>(std::strtoull(text->c_str(), nullptr, 10))
+              : std::nullopt;
 }
 
 Result<bool> UploadGuard::edge_evicts() {
@@ -48,42 +46,36 @@ Result<std::int64_t> UploadGuard::evicted_keys() {
   return at == std::string::npos ? 0 : std::strtoll(&text[at + field.size()], nullptr, 10);
 }
 
-Result<void> UploadGuard::check_evictions() {
-  const auto evicted = evicted_keys();
-  if (!evicted) {
-    return std::unexpected(evicted.error());
+Result<bool> UploadGuard::note_evictions() {
+  const std::int64_t evicted = TRY(evicted_keys());
+  if (evicted == 0 || evicted == state_->evicted_keys) {
+    state_->evicted_keys = evicted;
+    return false;
   }
-  if (*evicted == 0 || *evicted == state_->evicted_keys) {
-    state_->evicted_keys = *evicted;
-    return {};
-  }
-  const auto required = require_adoption();
-  return required ? std::unexpected(Error{ErrorCode::behind, "the edge has evicted keys"})
-                  : required;
+  TRY(require_adoption());
+  return true;
 }
 
 Result<void> UploadGuard::require_adoption() {
   const std::string text = MirrorState{.is_adopting = true}.encode();
   for (const std::string& key : plan_.upload_state_keys) {
-    if (const auto set = edge_.client().command({"SET", key, text, "XX"}, plan_.db); !set) {
-      return std::unexpected(set.error());
-    }
+    TRY(edge_.client().command({"SET", key, text, "XX"}, plan_.db));
   }
   return {};
 }
 
 // The state is stored each time, because that fails after a flush.
 Result<void> UploadGuard::before_upload() {
-  const bool is_first = !count_written_.valid();
-  state_->uploads += is_first ? 1 : 0;
-  auto done = check_evictions();
-  done = done ? state_.store() : done;
-  if (!done || !is_first) {
-    return done;
+  const bool has_evicted = TRY(note_evictions());
+  if (has_evicted) {
+    return std::unexpected(Error{ErrorCode::behind, "the edge has evicted keys"});
   }
-  if (const auto synced = edge_.run({{"WAITAOF", "1", "0", "3000"}}); !synced) {
-    return std::unexpected(synced.error());
+  if (count_written_.valid()) {
+    return state_.store();
   }
+  ++state_->uploads;
+  TRY(state_.store());
+  TRY(edge_.run({{"WAITAOF", "1", "0", "3000"}}));
   const std::string key = upload_count_key(plan_);
   count_written_ =
       hub_.client().start({{CommandCode::set, internal_db, key, {std::to_string(state_->uploads)}}},
@@ -92,8 +84,8 @@ Result<void> UploadGuard::before_upload() {
 }
 
 Result<void> UploadGuard::end_round() {
-  const auto written = count_written_.valid() ? count_written_.get() : Result<Reply>();
-  return written ? Result<void>() : std::unexpected(written.error());
+  TRY(count_written_.valid() ? count_written_.get() : Result<Reply>());
+  return {};
 }
 
 }  // namespace starling::cli

@@ -25,9 +25,9 @@ class UploadGuard {
   [[nodiscard]] Result<bool> edge_evicts();
   // Since the start of the edge. A user without the permission gets 0.
   [[nodiscard]] Result<std::int64_t> evicted_keys();
-  // Fails, and makes all prefixes of --up adopt, if the edge has evicted keys since the state was
-  // stored.
-  [[nodiscard]] Result<void> check_evictions();
+  // True, after `require_adoption`, if the edge has evicted keys since the state was stored.
+  [[nodiscard]] Result<bool> note_evictions();
+  // For all prefixes of --up.
   [[nodiscard]] Result<void> require_adoption();
 
   // Between a read of the edge and the write to the hub that follows from it.

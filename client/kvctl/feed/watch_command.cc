@@ -15,6 +15,7 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/read_position.h"
 #include "client/kvctl/feed/service.h"
+#include "common/try.h"
 #include "wire/file/atomic_file.h"
 
 namespace starling::cli {
@@ -88,8 +89,8 @@ class CursorFile {
     if (path_.empty() || (!std::filesystem::exists(path_, unknown) && !unknown)) {
       return "";
     }
-    const auto text = read_whole(path_);
-    return text ? text->substr(0, text->find_first_of("\r\n")) : text;
+    const auto text = TRY(read_whole(path_));
+    return text.substr(0, text.find_first_of("\r\n"));
   }
 
   // `cursor` is behind so many further bytes of output. The last call waits for the reader.

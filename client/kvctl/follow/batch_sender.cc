@@ -8,6 +8,7 @@
 
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/redis/replication/plain_changes.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -74,9 +75,7 @@ Applied BatchSender::send() {
 }
 
 Applied BatchSender::drain() {
-  if (auto done = await_batch(); !done) {
-    return done;
-  }
+  TRY(await_batch());
   start_batch();
   return await_batch();
 }
@@ -120,9 +119,7 @@ Applied BatchSender::await_batch() {
   }
   const std::vector<Unit> units = std::exchange(in_flight_, {});
   const auto reply = inspect(units, await_reply(std::move(reply_), context_.options.is_stopped));
-  if (auto done = reply ? Applied() : bisect(units, reply.error()); !done) {
-    return done;
-  }
+  TRY(reply ? Applied() : bisect(units, reply.error()));
   const std::uint64_t end = units.back().after.offset - 1;
   applied_ = queued_.empty() && open_unit_.empty() ? std::max(end, change_end()) : end;
   if (resume_.is_enabled()) {  // each resume point iterates over them
@@ -190,9 +187,7 @@ Applied BatchSender::bisect(Units units, const Error& refusal) {
   }
   for (const Units half : {units.first(units.size() / 2), units.subspan(units.size() / 2)}) {
     const auto reply = execute(half);
-    if (auto done = reply ? Applied() : bisect(half, reply.error()); !done) {
-      return done;
-    }
+    TRY(reply ? Applied() : bisect(half, reply.error()));
   }
   return {};
 }

@@ -9,6 +9,7 @@
 #include "client/kvctl/follow/change_effects.h"
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/redis/replication/plain_changes.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -59,9 +60,7 @@ Applied ChangeTranslator::translate(std::uint32_t db, migration::Args args, Filt
   for (migration::Args& change : plain.changes) {
     if (Uses uses = select(db, change, filter); !uses.empty()) {
       counts = true;
-      if (auto done = translate_plain(db, std::move(change), std::move(uses)); !done) {
-        return done;
-      }
+      TRY(translate_plain(db, std::move(change), std::move(uses)));
     }
   }
   changes_ += counts ? 1 : 0;
@@ -131,11 +130,8 @@ Applied ChangeTranslator::translate_plain(std::uint32_t db, migration::Args args
   if (uses.empty()) {
     return {};
   }
-  const auto is_replaced = refetcher_.replace_if_reviving(args, uses);
-  if (!is_replaced) {
-    return std::unexpected(is_replaced.error());
-  }
-  return *is_replaced ? Applied() : write(db, std::move(args), uses);
+  const auto is_replaced = TRY(refetcher_.replace_if_reviving(args, uses));
+  return is_replaced ? Applied() : write(db, std::move(args), uses);
 }
 
 // True if the key has the value here that the source had before the change.

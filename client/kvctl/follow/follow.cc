@@ -18,6 +18,7 @@
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/follow/follow_report.h"
 #include "client/kvctl/follow/followed_server.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -396,12 +397,9 @@ class Follower {
     }
     const auto redis = cluster_->node(master);
     const auto info =
-        redis ? (*redis)->call({"INFO", "replication"})
-              : migration::RedisResult<migration::RedisReply>(std::unexpect, redis.error());
-    if (!info) {
-      return std::unexpected(info.error());
-    }
-    return info->text.contains(before->stream()) ? before : nullptr;
+        TRY(redis ? (*redis)->call({"INFO", "replication"})
+                  : migration::RedisResult<migration::RedisReply>(std::unexpect, redis.error()));
+    return info.text.contains(before->stream()) ? before : nullptr;
   }
   [[nodiscard]] bool has_name(const std::string& master) const {
     return std::ranges::any_of(servers_, [&](const auto& one) { return one->name() == master; });

@@ -12,6 +12,7 @@
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/redis/replication/plain_changes.h"
+#include "common/try.h"
 
 namespace starling::cli {
 
@@ -260,10 +261,7 @@ FollowedServer::Ended FollowedServer::load_once(bool is_late) {
 Applied FollowedServer::load_copy(bool is_late) {
   Streams own{.ids = streams_at_start_};
   own.ids.push_back(replica_->stream());
-  if (const auto erased = erase_resume_points(context_.session, own, context_.options.selection);
-      !erased) {
-    return std::unexpected(erased.error());
-  }
+  TRY(erase_resume_points(context_.session, own, context_.options.selection));
   warn_of_absent_members(context_.session);
   KeyLoader::Options options = context_.options.loader;
   options.is_stopped = context_.is_stopped;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/kvctl/redis/replication/key_holders.h"
+#include "common/try.h"
 
 namespace starling::cli {
 
@@ -47,12 +48,10 @@ Applied KeyRefetcher::refetch_expired() {
 
 Applied KeyRefetcher::refetch_expired_early(const std::vector<migration::KeyName>& keys) {
   for (const auto& [db, key] : keys) {
-    if (const auto read = refetch_if_permitted({.db = db}, key, expired_early); !read) {
-      return std::unexpected(read.error());
-    }
+    TRY(refetch_if_permitted({.db = db}, key, expired_early));
   }
-  const auto ended = sender_.end_change();
-  return ended ? sender_.drain() : ended;
+  TRY(sender_.end_change());
+  return sender_.drain();
 }
 
 Applied KeyRefetcher::refetch_moved(std::vector<migration::KeyName>& keys) {
@@ -64,16 +63,11 @@ Applied KeyRefetcher::refetch_moved(std::vector<migration::KeyName>& keys) {
     }
     ahead_.erase(*target, name.key);  // another master may have written the key since
     const auto read =
-        refetch_if_permitted({.db = name.db}, name.key, migration::doubtful_after_move);
-    if (!read) {
-      return std::unexpected(read.error());
-    }
-    if (*read && ahead_.find(*target, name.key, sender_.change_end()) == nullptr) {
+        TRY(refetch_if_permitted({.db = name.db}, name.key, migration::doubtful_after_move));
+    if (read && ahead_.find(*target, name.key, sender_.change_end()) == nullptr) {
       elsewhere.push_back(name);
     }
-    if (auto ended = sender_.end_change(); !ended) {
-      return ended;
-    }
+    TRY(sender_.end_change());
   }
   keys = std::move(elsewhere);
   return sender_.drain();
@@ -121,15 +115,12 @@ std::expected<void, SourceReadError> KeyRefetcher::refetch(const KeyUse& use,
     }
     return {};
   }
-  auto value = context_.options.read(use.db, key);
+  auto value = TRY(context_.options.read(use.db, key));
   if (!value) {
-    return std::unexpected(std::move(value.error()));
-  }
-  if (!*value) {
     return {};
   }
-  ahead_.by_hash[hash] = {.db = *target, .since = offset, .until = (*value)->offset};
-  if (migration::Args& args = (*value)->restore; args.empty()) {
+  ahead_.by_hash[hash] = {.db = *target, .since = offset, .until = value->offset};
+  if (migration::Args& args = value->restore; args.empty()) {
     writer_.erase(*target, key);
   } else {
     args.insert(args.begin(), {std::string("RESTORE"), key});

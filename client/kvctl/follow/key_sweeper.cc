@@ -8,6 +8,7 @@
 
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/redis/replication/slot_imports.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -20,15 +21,12 @@ Result<bool> scan_pages(Client& client, std::uint8_t db, std::int64_t limit,
                         const std::function<bool(const Page&)>& visit) {
   std::string cursor;
   do {
-    auto page =
-        client.call<Page>({.code = CommandCode::scan, .db = db, .args = {cursor}, .number = limit});
-    if (!page) {
-      return std::unexpected(page.error());
-    }
-    if (!visit(*page)) {
+    auto page = TRY(client.call<Page>(
+        {.code = CommandCode::scan, .db = db, .args = {cursor}, .number = limit}));
+    if (!visit(page)) {
       return false;
     }
-    cursor = std::move(page->cursor);
+    cursor = std::move(page.cursor);
   } while (!cursor.empty());
   return true;
 }
@@ -38,19 +36,16 @@ Result<bool> scan_pages(Client& client, std::uint8_t db, std::int64_t limit,
 // A flush takes many entries. The resume point stays before it until the last one.
 Applied KeySweeper::flush(migration::ChangeKind kind, const migration::Args& args) {
   using migration::ChangeKind;
-  if (auto done = sender_.drain_earlier_changes(); !done) {
-    return done;
-  }
+  TRY(sender_.drain_earlier_changes());
   if (!context_.options.replaces && kind != ChangeKind::trim_slots) {
     print_import_note(
         "the source was flushed: deleting the selected keys here, also those that only Starling "
         "has");
   }
-  const auto done = kind == ChangeKind::flush ? flush_databases(sender_.position().db)
-                    : kind == ChangeKind::flush_all
-                        ? flush_databases(std::nullopt)
-                        : flush_slots(args, kind == ChangeKind::trim_slots);
-  return done ? sender_.commit() : done;
+  TRY(kind == ChangeKind::flush       ? flush_databases(sender_.position().db)
+      : kind == ChangeKind::flush_all ? flush_databases(std::nullopt)
+                                      : flush_slots(args, kind == ChangeKind::trim_slots));
+  return sender_.commit();
 }
 
 // A flush in a file may be years old, so it deletes only the keys that came from the file.
@@ -81,9 +76,7 @@ Applied KeySweeper::delete_imported(std::optional<std::uint32_t> db) {
 
 // An empty `is_chosen` chooses all keys.
 Applied KeySweeper::flush_keys(std::optional<std::uint32_t> db, const Choice& is_chosen) {
-  if (auto done = sender_.drain(); !done) {
-    return done;
-  }
+  TRY(sender_.drain());
   const Choice is_flushed = [&](std::uint8_t target, const std::string& key) {
     return (!is_chosen || is_chosen(target, key)) &&
            keys_.ahead.find(target, key, sender_.change_end()) == nullptr;
@@ -96,9 +89,7 @@ Applied KeySweeper::flush_keys(std::optional<std::uint32_t> db, const Choice& is
     if (!is_chosen) {
       ttls_.expiries().forget_database(one);
     }
-    if (auto done = delete_keys(one, is_flushed); !done) {
-      return done;
-    }
+    TRY(delete_keys(one, is_flushed));
     std::erase_if(keys_.ahead.by_hash, [&](const auto& key) {
       return key.second.db == *target && key.second.is_unknown() &&
              (!is_chosen || is_chosen(*target, key.second.key));
@@ -149,9 +140,7 @@ Applied KeySweeper::delete_stale_if(const std::function<bool()>& is_chosen) {
     return stale_.contains(migration::hash_of(target, key)) && is_chosen();
   };
   for (std::uint32_t db = 0; db <= last_source_database && !stale_.empty(); ++db) {
-    if (auto done = delete_keys(db, is_stale); !done) {
-      return done;
-    }
+    TRY(delete_keys(db, is_stale));
   }
   return {};
 }

@@ -9,6 +9,7 @@
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/replication/ttl_arguments.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -37,13 +38,10 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
       queries.push_back(redis_args(CommandCode::redis_read, name.first, {command, name.second}));
     }
   }
-  const auto of_keys = run_in_batches(client, std::exchange(queries, {}));
-  if (!of_keys) {
-    return std::unexpected(of_keys.error());
-  }
+  const auto of_keys = TRY(run_in_batches(client, std::exchange(queries, {})));
   std::vector<Command> writes;
   std::uint64_t expired = 0;
-  auto reply = of_keys->begin();
+  auto reply = of_keys.begin();
   for (const auto& [name, fields] : keys) {
     const auto& [db, key] = name;
     if (const auto at = real_deadline(*reply++)) {
@@ -58,12 +56,9 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
           redis_args(CommandCode::redis_read, db, {"HPEXPIRETIME", key, "FIELDS", "1", field}));
     }
   }
-  const auto of_fields = run_in_batches(client, queries);
-  if (!of_fields) {
-    return std::unexpected(of_fields.error());
-  }
+  const auto of_fields = TRY(run_in_batches(client, queries));
   for (std::size_t i = 0; i < queries.size(); ++i) {
-    const auto times = (*of_fields)[i].list();
+    const auto times = of_fields[i].list();
     if (const auto at = times.empty() ? std::nullopt : real_deadline(times.front())) {
       const migration::Args& asked = queries[i].args;
       writes.push_back(
@@ -71,8 +66,8 @@ Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& key
                      {"HPEXPIREAT", asked[1], std::to_string(*at), "FIELDS", "1", asked[4]}));
     }
   }
-  const auto written = run_in_batches(client, writes);
-  return written ? Result<std::uint64_t>(expired) : std::unexpected(written.error());
+  TRY(run_in_batches(client, writes));
+  return Result<std::uint64_t>(expired);
 }
 
 }  // namespace
@@ -126,11 +121,8 @@ Result<std::uint64_t> PostponedTtls::restore(Client& client) {
     while (!keys_.empty() && keys.size() < max_keys) {
       keys.insert(keys_.extract(keys_.begin()));
     }
-    const auto restored = restore_deadlines(client, keys);
-    if (!restored) {
-      return restored;
-    }
-    expired += *restored;
+    const auto restored = TRY(restore_deadlines(client, keys));
+    expired += restored;
   }
   return expired;
 }

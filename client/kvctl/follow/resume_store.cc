@@ -9,16 +9,14 @@
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/follow/redis_batches.h"
 #include "client/kvctl/follow/run_fence.h"
+#include "common/try.h"
 
 namespace starling::cli {
 
 Result<std::optional<ResumeState>> ResumeStore::read() {
-  const auto text = context_.client.call<std::optional<std::string>>(
-      {.code = CommandCode::get, .db = follow_notes_db, .key = key()});
-  if (!text) {
-    return std::unexpected(text.error());
-  }
-  return ResumeState::parse(text->value_or(""));
+  const auto text = TRY(context_.client.call<std::optional<std::string>>(
+      {.code = CommandCode::get, .db = follow_notes_db, .key = key()}));
+  return ResumeState::parse(text.value_or(""));
 }
 
 Result<std::optional<ResumeState>> ResumeStore::load() {
@@ -28,9 +26,7 @@ Result<std::optional<ResumeState>> ResumeStore::load() {
        found && *found && (*found)->is_of_other_run(id_of_this_run()) && (*found)->run != fenced;
        found = read()) {
     fenced = (*found)->run;
-    if (const auto set = context_.client.execute({set_fence(context_.session, fenced)}); !set) {
-      return std::unexpected(set.error());
-    }
+    TRY(context_.client.execute({set_fence(context_.session, fenced)}));
   }
   if (found && *found) {
     const ResumeState& state = **found;

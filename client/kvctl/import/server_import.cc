@@ -22,6 +22,7 @@
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/live_source.h"
 #include "client/kvctl/redis/replication/replica.h"
+#include "common/try.h"
 #include "wire/text/hex.h"
 
 namespace starling::cli {
@@ -56,20 +57,14 @@ migration::RedisResult<std::vector<std::string>> streams_of(
     RedisConnection& redis, std::optional<migration::RedisCluster>& cluster) {
   std::vector<std::string> masters{""};
   if (cluster) {
-    const auto map = cluster->map();
-    if (!map) {
-      return std::unexpected(map.error());
-    }
-    masters = map->masters();
+    const auto map = TRY(cluster->map());
+    masters = map.masters();
   }
   std::vector<std::string> streams;
   for (const std::string& master : masters) {
-    const auto node = cluster ? cluster->node(master) : &redis;
-    const auto ids = node ? migration::ask_streams(**node) : std::unexpected(node.error());
-    if (!ids) {
-      return std::unexpected(ids.error());
-    }
-    streams.insert(streams.end(), ids->begin(), ids->end());
+    const auto node = TRY(cluster ? cluster->node(master) : &redis);
+    const auto ids = TRY(migration::ask_streams(*node));
+    streams.insert(streams.end(), ids.begin(), ids.end());
   }
   return streams;
 }

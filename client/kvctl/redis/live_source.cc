@@ -5,6 +5,7 @@
 #include <thread>
 #include <vector>
 
+#include "common/try.h"
 #include "wire/text/glob.h"
 
 namespace starling::migration {
@@ -18,11 +19,8 @@ RedisResult<std::uint64_t> count_keys(const RedisServer& server,
                                       std::chrono::milliseconds timeout) {
   std::vector<RedisServer> servers;
   if (cluster) {
-    const auto map = cluster->map();
-    if (!map) {
-      return std::unexpected(map.error());
-    }
-    for (const std::string& master : map->masters()) {
+    const auto map = TRY(cluster->map());
+    for (const std::string& master : map.masters()) {
       servers.push_back(cluster->server_at(master));
     }
   } else {
@@ -30,12 +28,9 @@ RedisResult<std::uint64_t> count_keys(const RedisServer& server,
   }
   std::uint64_t keys = 0;
   for (const RedisServer& one : servers) {
-    auto redis = RedisConnection::open(one, timeout);
-    const auto facts = redis ? ask_facts(*redis) : std::unexpected(redis.error());
-    if (!facts) {
-      return std::unexpected(facts.error());
-    }
-    for (const auto& [db, count] : facts->dbs) {
+    auto redis = TRY(RedisConnection::open(one, timeout));
+    const auto facts = TRY(ask_facts(redis));
+    for (const auto& [db, count] : facts.dbs) {
       keys += wants_db(db) ? count : 0;
     }
   }
@@ -178,34 +173,24 @@ void LiveSource::watch_slots() {
 }
 
 LiveSource::Done LiveSource::read_cluster() {
-  auto map = map_of_cluster();
-  if (!map) {
-    return std::unexpected(map.error());
-  }
-  map_ = std::move(*map);
+  auto map = TRY(map_of_cluster());
+  map_ = std::move(map);
   for (const auto& [slot, target] : map_.moves) {
     moved_.insert(slot);
   }
   for (const std::string& master : map_.masters()) {
-    if (auto read = read_server(cluster_->server_at(master)); !read) {
-      return read;
-    }
+    TRY(read_server(cluster_->server_at(master)));
   }
   constexpr int max_rounds = 1000;
   for (int round = 0; round < max_rounds; ++round) {
-    const auto now = map_of_cluster();
-    if (!now) {
-      return std::unexpected(now.error());
-    }
-    const auto moved = now->moved_since(map_);
+    const auto now = TRY(map_of_cluster());
+    const auto moved = now.moved_since(map_);
     moved_.insert(moved.begin(), moved.end());
-    map_ = *now;
+    map_ = now;
     if (moved_.empty()) {
       return {};
     }
-    if (auto read = read_slots(std::exchange(moved_, {}), *now); !read) {
-      return read;
-    }
+    TRY(read_slots(std::exchange(moved_, {}), now));
   }
   return std::unexpected("its slots keep moving; wait until resharding has finished");
 }
@@ -233,12 +218,9 @@ LiveSource::Done LiveSource::read_slots(const Slots& slots, const ClusterMap& ma
 // A cluster of Valkey may have several databases, and a slot has keys in each of them.
 LiveSource::Done LiveSource::read_keys_of_slot(RedisConnection& redis, std::uint16_t slot,
                                                bool asks) {
-  const auto facts = ask_facts(redis);
-  if (!facts) {
-    return std::unexpected(facts.error());
-  }
+  const auto facts = TRY(ask_facts(redis));
   const std::string number = std::to_string(slot);
-  for (const auto& [db, keys] : facts->dbs) {
+  for (const auto& [db, keys] : facts.dbs) {
     if (!options_.source.wants_db(db)) {
       continue;
     }

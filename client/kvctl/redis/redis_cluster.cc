@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/kvctl/redis/stream_ids.h"
+#include "common/try.h"
 
 namespace starling::migration {
 namespace {
@@ -161,11 +162,8 @@ RedisResult<std::optional<RedisCluster>> RedisCluster::find(RedisConnection& red
                                                             const RedisServer& server,
                                                             std::chrono::milliseconds timeout) {
   redis.ask({"CLUSTER", "INFO"});
-  const auto reply = redis.read();
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
-  if (reply->is_error()) {
+  const auto reply = TRY(redis.read());
+  if (reply.is_error()) {
     // That is the answer of a server without a cluster, but also if the user may not ask. Then a
     // single master would pass for all of them.
     redis.ask({"INFO", "cluster"});
@@ -175,21 +173,18 @@ RedisResult<std::optional<RedisCluster>> RedisCluster::find(RedisConnection& red
                      std::unexpect,
                      "it belongs to a cluster, and the user needs the permission +cluster to find "
                      "the other masters (" +
-                         reply->text + ")")
+                         reply.text + ")")
                : std::nullopt;
   }
-  if (!reply->text.contains("cluster_state:")) {
+  if (!reply.text.contains("cluster_state:")) {
     return std::nullopt;
   }
   redis.ask({"CLUSTER", "NODES"});
-  const auto nodes = redis.read();
-  if (!nodes) {
-    return std::unexpected(nodes.error());
+  const auto nodes = TRY(redis.read());
+  if (nodes.is_error()) {
+    return std::unexpected("it belongs to a cluster, but CLUSTER NODES fails: " + nodes.text);
   }
-  if (nodes->is_error()) {
-    return std::unexpected("it belongs to a cluster, but CLUSTER NODES fails: " + nodes->text);
-  }
-  const auto lines = node_lines(nodes->text, server.url.address());
+  const auto lines = node_lines(nodes.text, server.url.address());
   const bool has_slots =
       std::ranges::any_of(lines, [](const NodeLine& node) { return !node.slots.empty(); });
   return has_slots ? std::optional(RedisCluster(server, timeout)) : std::nullopt;
@@ -254,12 +249,9 @@ RedisResult<ClusterMap> RedisCluster::map() {
         continue;
       }
       const auto other = node(master);
-      const auto view = other ? (*other)->call({"CLUSTER", "NODES"})
-                              : RedisResult<RedisReply>(std::unexpect, other.error());
-      if (!view) {
-        return std::unexpected(view.error());
-      }
-      for (const NodeLine& line : node_lines(views.emplace_back(view->text), master)) {
+      const auto view = TRY(other ? (*other)->call({"CLUSTER", "NODES"})
+                                  : RedisResult<RedisReply>(std::unexpect, other.error()));
+      for (const NodeLine& line : node_lines(views.emplace_back(view.text), master)) {
         addresses.try_emplace(line.id, line.address);
         const auto known = std::ranges::find(claims, line.id, &NodeLine::id);
         if (line.has("myself") || known == claims.end() || known->slots != line.slots) {

@@ -16,6 +16,8 @@
 
 #include <netdb.h>
 
+#include "common/try.h"
+
 namespace starling::migration {
 namespace {
 
@@ -99,14 +101,9 @@ RedisError access_error(std::string message) {
 
 RedisResult<RedisConnection> RedisConnection::open(const RedisServer& server,
                                                    std::chrono::milliseconds timeout) {
-  const auto socket = connect_to(server.url, timeout);
-  if (!socket) {
-    return std::unexpected(socket.error());
-  }
-  RedisConnection connection(*socket);
-  if (auto greeted = connection.greet(server); !greeted) {
-    return std::unexpected(greeted.error());
-  }
+  const auto socket = TRY(connect_to(server.url, timeout));
+  RedisConnection connection(socket);
+  TRY(connection.greet(server));
   set_timeout(connection.socket_, timeout);
   return connection;
 }

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "client/kvctl/redis/redis_source.h"
+#include "common/try.h"
 #include "wire/rdb/payload.h"
 
 namespace starling::migration {
@@ -39,24 +40,17 @@ struct RedisSource::ListDigest {
 RedisSource::Done RedisSource::long_list(Key& key) {
   key.cursor.clear();
   ask({"LLEN", key.name});
-  const auto length = answer_about(key);
-  if (!length) {
-    return std::unexpected(length.error());
-  }
-  if (length->integer < shortest_paged_list) {
+  const auto length = TRY(answer_about(key));
+  if (length.integer < shortest_paged_list) {
     return list_at_once(key);
   }
-  const auto copied = list_pages(key, length->integer, true);
-  const auto again = copied ? list_pages(key, length->integer, false) : copied;
-  const auto beyond =
-      again ? list_range(key, length->integer, length->integer) : std::unexpected(again.error());
-  if (!beyond) {
-    return std::unexpected(beyond.error());
-  }
-  if (again->hash == copied->hash && beyond->items.empty()) {
+  const auto copied = TRY(list_pages(key, length.integer, true));
+  const auto again = TRY(list_pages(key, length.integer, false));
+  const auto beyond = TRY(list_range(key, length.integer, length.integer));
+  if (again.hash == copied.hash && beyond.items.empty()) {
     return {};
   }
-  if (again->bytes > largest_dumped_list_bytes) {
+  if (again.bytes > largest_dumped_list_bytes) {
     return busy_list_error(key.name, "a DUMP of more than 256 MiB would block the server");
   }
   return list_by_dump(key);
@@ -65,13 +59,10 @@ RedisSource::Done RedisSource::long_list(Key& key) {
 RedisResult<RedisPart> RedisSource::list_range(const Key& key, std::int64_t first,
                                                std::int64_t last) {
   ask({"LRANGE", key.name, std::to_string(first), std::to_string(last)});
-  auto reply = answer_about(key);
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
+  auto reply = TRY(answer_about(key));
   RedisPart part{
       .db = db_, .key = key.name, .type = RedisType::list, .expires_at_ms = key.expires_at_ms};
-  for (RedisReply& element : reply->parts) {
+  for (RedisReply& element : reply.parts) {
     part.items.push_back(std::move(element.text));
   }
   return part;
@@ -83,34 +74,26 @@ RedisResult<RedisSource::ListDigest> RedisSource::list_pages(Key& key, std::int6
   constexpr std::int64_t step = page_items;
   ListDigest digest;
   for (std::int64_t first = 0; first < length; first += step) {
-    auto page = list_range(key, first, std::min(first + step, length) - 1);
-    if (!page) {
-      return std::unexpected(page.error());
-    }
-    if (page->items.empty()) {
+    auto page = TRY(list_range(key, first, std::min(first + step, length) - 1));
+    if (page.items.empty()) {
       break;
     }
-    for (const std::string& element : page->items) {
+    for (const std::string& element : page.items) {
       digest.add(element);
     }
-    if (auto passed = passes_on ? pass_on(key, std::move(*page)) : Done(); !passed) {
-      return std::unexpected(passed.error());
-    }
+    TRY(passes_on ? pass_on(key, std::move(page)) : Done());
   }
   return digest;
 }
 
 RedisSource::Done RedisSource::list_at_once(Key& key) {
-  auto part = list_range(key, 0, -1);
-  if (!part) {
-    return std::unexpected(part.error());
-  }
-  std::vector<std::string> elements = std::exchange(part->items, {});
+  auto part = TRY(list_range(key, 0, -1));
+  std::vector<std::string> elements = std::exchange(part.items, {});
   Done passed;
-  for (std::span rest(elements); !rest.empty() && passed; rest = rest.subspan(part->items.size())) {
+  for (std::span rest(elements); !rest.empty() && passed; rest = rest.subspan(part.items.size())) {
     const auto page = rest.first(std::min<std::size_t>(page_items, rest.size()));
-    part->items.assign(page.begin(), page.end());
-    passed = pass_on(key, *part);
+    part.items.assign(page.begin(), page.end());
+    passed = pass_on(key, part);
   }
   return passed;
 }

@@ -7,6 +7,7 @@
 
 #include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/redis/stream_ids.h"
+#include "common/try.h"
 
 namespace starling::migration {
 namespace {
@@ -77,16 +78,10 @@ std::string take_entries(RedisReply& page, std::vector<std::string>& items) {
 }  // namespace
 
 RedisResult<ServerFacts> ask_facts(RedisConnection& redis) {
-  const auto server = redis.call({"INFO", "server"});
-  if (!server) {
-    return std::unexpected(server.error());
-  }
-  const auto keyspace = redis.call({"INFO", "keyspace"});
-  if (!keyspace) {
-    return std::unexpected(keyspace.error());
-  }
-  ServerFacts facts{.run_id = std::string(fact(server->text, "run_id")),
-                    .dbs = databases(keyspace->text)};
+  const auto server = TRY(redis.call({"INFO", "server"}));
+  const auto keyspace = TRY(redis.call({"INFO", "keyspace"}));
+  ServerFacts facts{.run_id = std::string(fact(server.text, "run_id")),
+                    .dbs = databases(keyspace.text)};
   for (const auto& [db, keys] : facts.dbs) {
     facts.keys += keys;
   }
@@ -109,9 +104,7 @@ void RedisSource::ask(const std::vector<std::string_view>& words) {
 
 RedisResult<RedisReply> RedisSource::answer() {
   if (asks_) {
-    if (auto allowed = redis_.read(); !allowed) {
-      return allowed;
-    }
+    TRY(redis_.read());
   }
   return redis_.read();
 }
@@ -125,18 +118,13 @@ bool RedisSource::has_moved(const RedisReply& reply, const std::string& name) {
 }
 
 RedisSource::Done RedisSource::read(const ScanPosition& from) {
-  const auto info = redis_.call({"INFO", "keyspace"});
-  if (!info) {
-    return std::unexpected(info.error());
-  }
-  auto dbs = databases(info->text);
+  const auto info = TRY(redis_.call({"INFO", "keyspace"}));
+  auto dbs = databases(info.text);
   dbs.try_emplace(0);  // a proxy may list no database
   for (const auto& [db, keys] : dbs) {
     if (db >= from.db && options_.wants_db(db)) {
       ScanPosition at{from.server, db, db == from.db ? from.cursor : "0"};
-      if (auto read = database(at); !read) {
-        return read;
-      }
+      TRY(database(at));
     }
   }
   return {};
@@ -147,10 +135,7 @@ RedisSource::Done RedisSource::read(std::uint32_t db, std::span<const std::strin
   db_ = db;
   asks_ = asks;
   for (std::size_t i = 0; i < names.size(); i += page_items) {
-    if (auto read = page(names.subspan(i, std::min<std::size_t>(page_items, names.size() - i)));
-        !read) {
-      return read;
-    }
+    TRY(page(names.subspan(i, std::min<std::size_t>(page_items, names.size() - i))));
   }
   return {};
 }
@@ -158,9 +143,7 @@ RedisSource::Done RedisSource::read(std::uint32_t db, std::span<const std::strin
 RedisSource::Done RedisSource::database(ScanPosition& at) {
   db_ = at.db;
   if (db_ != 0) {
-    if (auto selected = redis_.call({"SELECT", std::to_string(db_)}); !selected) {
-      return std::unexpected(selected.error());
-    }
+    TRY(redis_.call({"SELECT", std::to_string(db_)}));
   }
   const std::string count = std::to_string(page_items);
   do {
@@ -168,21 +151,16 @@ RedisSource::Done RedisSource::database(ScanPosition& at) {
     if (!options_.pattern.empty()) {
       scan.insert(scan.end(), {"MATCH", options_.pattern});
     }
-    auto found = redis_.call(scan);
-    if (!found) {
-      return std::unexpected(found.error());
-    }
-    if (found->parts.size() != 2) {
+    auto found = TRY(redis_.call(scan));
+    if (found.parts.size() != 2) {
       return std::unexpected("SCAN: this is not a page of keys");
     }
     std::vector<std::string> names;
-    for (RedisReply& name : found->parts[1].parts) {
+    for (RedisReply& name : found.parts[1].parts) {
       names.push_back(std::move(name.text));
     }
-    if (auto read = page(names); !read) {
-      return read;
-    }
-    at.cursor = found->parts[0].text;
+    TRY(page(names));
+    at.cursor = found.parts[0].text;
     if (at.cursor != "0") {
       options_.page_done(at);
     }
@@ -194,19 +172,14 @@ RedisSource::Done RedisSource::database(ScanPosition& at) {
 // Finds out whether the server has PEXPIRETIME. A deadline from PTTL is late if its reply waits.
 RedisSource::Done RedisSource::try_deadlines(const std::string& name) {
   ask({"PEXPIRETIME", name});
-  const auto reply = answer();
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
-  has_deadlines_ = !reply->is_error("ERR") && !reply->is_error("NOPERM");
+  const auto reply = TRY(answer());
+  has_deadlines_ = !reply.is_error("ERR") && !reply.is_error("NOPERM");
   return {};
 }
 
 RedisSource::Done RedisSource::page(std::span<const std::string> names) {
   if (!has_deadlines_ && !names.empty()) {
-    if (auto tried = try_deadlines(names.front()); !tried) {
-      return tried;
-    }
+    TRY(try_deadlines(names.front()));
   }
   for (const std::string& name : names) {
     ask({"TYPE", name});
@@ -214,31 +187,25 @@ RedisSource::Done RedisSource::page(std::span<const std::string> names) {
   }
   std::vector<Key> keys;
   for (const std::string& name : names) {
-    const auto type = answer();
-    const auto ends = type ? answer() : type;
-    if (!ends) {
-      return std::unexpected(ends.error());
-    }
-    if (has_moved(*type, name) || has_moved(*ends, name) || type->text == "none") {
+    const auto type = TRY(answer());
+    const auto ends = TRY(answer());
+    if (has_moved(type, name) || has_moved(ends, name) || type.text == "none") {
       continue;  // the key was moved or deleted meanwhile
     }
-    if (type->is_error() || ends->is_error()) {
-      return std::unexpected("\"" + name + "\": " + (type->is_error() ? *type : *ends).text);
+    if (type.is_error() || ends.is_error()) {
+      return std::unexpected("\"" + name + "\": " + (type.is_error() ? type : ends).text);
     }
-    if (known(type->text) == nullptr) {
-      left_out_.note("value of the type " + type->text, name);
+    if (known(type.text) == nullptr) {
+      left_out_.note("value of the type " + type.text, name);
       continue;
     }
-    Key& key = keys.emplace_back(Key{.name = name, .type = type->text, .expires_at_ms = {}});
-    if (ends->integer >= 0) {
-      key.expires_at_ms = ends->integer + (*has_deadlines_ ? 0 : options_.now_ms());
+    Key& key = keys.emplace_back(Key{.name = name, .type = type.text, .expires_at_ms = {}});
+    if (ends.integer >= 0) {
+      key.expires_at_ms = ends.integer + (*has_deadlines_ ? 0 : options_.now_ms());
     }
   }
   for (std::size_t i = 0; i < keys.size(); i += keys_at_once) {
-    if (auto read = values(std::span(keys).subspan(i, std::min(keys_at_once, keys.size() - i)));
-        !read) {
-      return read;
-    }
+    TRY(values(std::span(keys).subspan(i, std::min(keys_at_once, keys.size() - i))));
   }
   return {};
 }
@@ -251,20 +218,14 @@ RedisSource::Done RedisSource::values(std::span<Key> keys) {
   for (Key& key : keys) {
     all.push_back(&key);
   }
-  if (auto read = pages(all); !read) {
-    return read;
-  }
+  TRY(pages(all));
   for (Key& key : keys) {
     Key* one = &key;
     while (!key.cursor.empty()) {
-      if (auto read = key.type == "list" ? long_list(key) : pages(std::span(&one, 1)); !read) {
-        return read;
-      }
+      TRY(key.type == "list" ? long_list(key) : pages(std::span(&one, 1)));
     }
     if (key.type == "stream") {
-      if (auto read = rest_of_stream(key); !read) {
-        return read;
-      }
+      TRY(rest_of_stream(key));
     }
     if (key.begun) {
       options_.key_done(key.name);
@@ -279,12 +240,9 @@ RedisSource::Done RedisSource::pages(std::span<Key*> keys) {
   }
   std::vector<std::pair<Key*, RedisPart>> parts;
   for (Key* key : keys) {
-    auto part = value_page(*key);
-    if (!part) {
-      return std::unexpected(part.error());
-    }
-    if (*part) {
-      parts.emplace_back(key, std::move(**part));
+    auto part = TRY(value_page(*key));
+    if (part) {
+      parts.emplace_back(key, std::move(*part));
     }
   }
   std::vector<RedisPart*> hashes;
@@ -293,16 +251,12 @@ RedisSource::Done RedisSource::pages(std::span<Key*> keys) {
       hashes.push_back(&part);
     }
   }
-  if (auto added = add_field_deadlines(hashes); !added) {
-    return added;
-  }
+  TRY(add_field_deadlines(hashes));
   for (auto& [key, part] : parts) {
     if (part.items.empty()) {
       continue;  // all fields have expired meanwhile
     }
-    if (auto passed = pass_on(*key, std::move(part)); !passed) {
-      return passed;
-    }
+    TRY(pass_on(*key, std::move(part)));
   }
   return {};
 }
@@ -336,29 +290,26 @@ RedisResult<RedisReply> RedisSource::answer_about(const Key& key) {
 }
 
 RedisResult<std::optional<RedisPart>> RedisSource::value_page(Key& key) {
-  auto reply = answer_about(key);
-  if (!reply) {
-    return std::unexpected(reply.error());
-  }
+  auto reply = TRY(answer_about(key));
   RedisPart part{.db = db_,
                  .key = key.name,
                  .type = known(key.type)->type,
                  .expires_at_ms = key.expires_at_ms};
   std::string next;
-  if (reply->kind == RedisReply::Kind::text) {
-    part.items.push_back(std::move(reply->text));
+  if (reply.kind == RedisReply::Kind::text) {
+    part.items.push_back(std::move(reply.text));
   } else if (key.type == "stream") {
-    next = take_entries(*reply, part.items);
-  } else if (reply->kind == RedisReply::Kind::list) {
+    next = take_entries(reply, part.items);
+  } else if (reply.kind == RedisReply::Kind::list) {
     const bool pages = key.type != "list";
-    if (pages && reply->parts.size() != 2) {
+    if (pages && reply.parts.size() != 2) {
       return std::unexpected("\"" + key.name + "\": this is not a page of a collection");
     }
-    for (RedisReply& item : pages ? reply->parts[1].parts : reply->parts) {
+    for (RedisReply& item : pages ? reply.parts[1].parts : reply.parts) {
       part.items.push_back(std::move(item.text));
     }
     if (pages) {
-      next = reply->parts[0].text == "0" ? "" : reply->parts[0].text;
+      next = reply.parts[0].text == "0" ? "" : reply.parts[0].text;
     } else if (part.items.size() == page_items) {
       return std::nullopt;  // `long_list` reads it
     }
@@ -381,27 +332,24 @@ RedisSource::Done RedisSource::add_field_deadlines(std::span<RedisPart*> hashes)
     ask(words);
   }
   for (RedisPart* hash : hashes) {
-    const auto reply = answer();
-    if (!reply) {
-      return std::unexpected(reply.error());
-    }
-    if (reply->is_error("ERR unknown command")) {
+    const auto reply = TRY(answer());
+    if (reply.is_error("ERR unknown command")) {
       has_field_deadlines_ = false;
       continue;
     }
-    if (reply->is_error("NOPERM")) {
+    if (reply.is_error("NOPERM")) {
       left_out_.note(
           "deadlines that the fields of a hash may have (the fields stay); the user needs the "
           "right +hpexpiretime",
           hash->key);
       continue;
     }
-    if (has_moved(*reply, hash->key) || reply->parts.size() * 2 != hash->items.size()) {
+    if (has_moved(reply, hash->key) || reply.parts.size() * 2 != hash->items.size()) {
       continue;
     }
     std::vector<std::string> items;
-    for (std::size_t i = 0; i < reply->parts.size(); ++i) {
-      const std::int64_t at = reply->parts[i].integer;
+    for (std::size_t i = 0; i < reply.parts.size(); ++i) {
+      const std::int64_t at = reply.parts[i].integer;
       constexpr std::int64_t is_gone = -2;
       if (at != is_gone) {
         items.push_back(std::move(hash->items[2 * i]));

@@ -6,6 +6,7 @@
 
 #include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/redis/stream_ids.h"
+#include "common/try.h"
 
 namespace starling::migration {
 namespace {
@@ -37,16 +38,13 @@ void RedisSource::note_refusal(const RedisReply& reply, const std::string& key) 
 // The last ID and the consumer groups. A stream may exist without entries.
 RedisSource::Done RedisSource::rest_of_stream(Key& key) {
   ask({"XINFO", "STREAM", key.name});
-  const auto info = answer();
-  if (!info) {
-    return std::unexpected(info.error());
-  }
-  const RedisReply* const last = value_of(*info, "last-generated-id");
-  if (info->is_error() || last == nullptr) {
-    note_refusal(*info, key.name);
+  const auto info = TRY(answer());
+  const RedisReply* const last = value_of(info, "last-generated-id");
+  if (info.is_error() || last == nullptr) {
+    note_refusal(info, key.name);
     return {};
   }
-  if (const RedisReply* const producers = value_of(*info, "pids-tracked");
+  if (const RedisReply* const producers = value_of(info, "pids-tracked");
       producers != nullptr && producers->integer > 0) {
     left_out_.note(std::string(rdb::memory_of_producers), key.name);
   }
@@ -57,28 +55,23 @@ RedisSource::Done RedisSource::rest_of_stream(Key& key) {
                              last->text == "0-0" ? "0-1" : last->text, "none", "none"});
   }
   std::vector<std::string> state{"XSETID", key.name, last->text};
-  const RedisReply* const added = value_of(*info, "entries-added");
-  const RedisReply* const deleted = value_of(*info, "max-deleted-entry-id");
+  const RedisReply* const added = value_of(info, "entries-added");
+  const RedisReply* const deleted = value_of(info, "max-deleted-entry-id");
   if (added != nullptr && deleted != nullptr) {
     state.insert(state.end(),
                  {"ENTRIESADDED", std::to_string(added->integer), "MAXDELETEDID", deleted->text});
   }
   part.commands.push_back(std::move(state));
-  if (auto added_groups = groups_of_stream(part); !added_groups) {
-    return added_groups;
-  }
+  TRY(groups_of_stream(part));
   return pass_on(key, std::move(part));
 }
 
 // A consumer may have no pending entries.
 RedisSource::Done RedisSource::consumers_of_group(RedisPart& part, const std::string& group) {
   ask({"XINFO", "CONSUMERS", part.key, group});
-  const auto consumers = answer();
-  if (!consumers) {
-    return std::unexpected(consumers.error());
-  }
-  note_refusal(*consumers, part.key);
-  for (const RedisReply& consumer : consumers->parts) {
+  const auto consumers = TRY(answer());
+  note_refusal(consumers, part.key);
+  for (const RedisReply& consumer : consumers.parts) {
     if (const RedisReply* const name = value_of(consumer, "name")) {
       part.commands.push_back({"XGROUP", "CREATECONSUMER", part.key, group, name->text});
     }
@@ -88,12 +81,9 @@ RedisSource::Done RedisSource::consumers_of_group(RedisPart& part, const std::st
 
 RedisSource::Done RedisSource::groups_of_stream(RedisPart& part) {
   ask({"XINFO", "GROUPS", part.key});
-  const auto groups = answer();
-  if (!groups) {
-    return std::unexpected(groups.error());
-  }
-  note_refusal(*groups, part.key);
-  for (const RedisReply& group : groups->parts) {
+  const auto groups = TRY(answer());
+  note_refusal(groups, part.key);
+  for (const RedisReply& group : groups.parts) {
     const RedisReply* const name = value_of(group, "name");
     const RedisReply* const last = value_of(group, "last-delivered-id");
     if (name == nullptr || last == nullptr) {
@@ -105,19 +95,14 @@ RedisSource::Done RedisSource::groups_of_stream(RedisPart& part) {
       part.commands.back().insert(part.commands.back().end(),
                                   {"ENTRIESREAD", std::to_string(read->integer)});
     }
-    if (auto added = consumers_of_group(part, name->text); !added) {
-      return added;
-    }
+    TRY(consumers_of_group(part, name->text));
     std::string from = "-";
     while (!from.empty()) {
       ask({"XPENDING", part.key, name->text, from, "+", std::to_string(page_items)});
-      const auto pending = answer();
-      if (!pending) {
-        return std::unexpected(pending.error());
-      }
-      note_refusal(*pending, part.key);
+      const auto pending = TRY(answer());
+      note_refusal(pending, part.key);
       from.clear();
-      for (const RedisReply& one : pending->parts) {
+      for (const RedisReply& one : pending.parts) {
         if (one.parts.size() == 4) {  // ID, consumer, ms since the delivery, number of deliveries
           const std::int64_t idle_ms = one.parts[2].integer;  // -1: XNACK has released it
           const std::string at = std::to_string(
@@ -128,7 +113,7 @@ RedisSource::Done RedisSource::groups_of_stream(RedisPart& part) {
           from = id_after(one.parts[0].text);
         }
       }
-      if (pending->parts.size() < page_items) {
+      if (pending.parts.size() < page_items) {
         from.clear();
       }
     }

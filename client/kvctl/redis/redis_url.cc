@@ -5,6 +5,7 @@
 #include <system_error>
 #include <utility>
 
+#include "common/try.h"
 #include "wire/text/percent.h"
 
 namespace starling::migration {
@@ -80,9 +81,7 @@ std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
                            "://' is unknown; write redis://, or rediss:// for TLS");
   }
   if (const std::size_t at = text.rfind('@'); is_url && at != std::string_view::npos) {
-    if (auto login = read_login(text.substr(0, at), url); !login) {
-      return std::unexpected(std::move(login.error()));
-    }
+    TRY(read_login(text.substr(0, at), url));
     text.remove_prefix(at + 1);
   }
   if (const std::size_t slash = text.find('/'); is_url && slash != std::string_view::npos) {
@@ -96,9 +95,7 @@ std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
     url.db = db.empty() ? std::nullopt : std::optional(number);
     text = text.substr(0, slash);
   }
-  if (auto place = read_place(text, is_url, url); !place) {
-    return std::unexpected(std::move(place.error()));
-  }
+  TRY(read_place(text, is_url, url));
   return url;
 }
 

@@ -22,6 +22,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/follow/follow_notes.h"
 #include "client/kvctl/load/import_messages.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -488,11 +489,8 @@ class Import {
 std::expected<LineImportOptions, Failure> line_import_options(Session& session,
                                                               const Invocation& call) {
   LineImportOptions options{.path = call.args.front()};
-  auto common = import_options(session, call);
-  if (!common) {
-    return std::unexpected(std::move(common.error()));
-  }
-  options.common = std::move(*common);
+  auto common = TRY(import_options(session, call));
+  options.common = std::move(common);
   if (call.has("--session")) {
     options.session = hash(call.option("--session"));
     options.may_run_again = true;

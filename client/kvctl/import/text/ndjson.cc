@@ -9,6 +9,7 @@
 
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/import/text/json_records.h"
+#include "common/try.h"
 #include "wire/text/base64.h"
 
 namespace starling::cli {
@@ -65,11 +66,8 @@ ParsedAs<std::vector<std::string>> list(const Document& value, std::string_view 
   std::vector<std::string> items;
   items.reserve(value.size());
   for (const Document& item : value) {
-    auto decoded = bytes(item, fmt::format("an element of a {}", what));
-    if (!decoded) {
-      return std::unexpected(std::move(decoded.error()));
-    }
-    items.push_back(std::move(*decoded));
+    auto decoded = TRY(bytes(item, fmt::format("an element of a {}", what)));
+    items.push_back(std::move(decoded));
   }
   return items;
 }
@@ -87,9 +85,7 @@ ParsedAs<std::vector<std::string>> fields(const Document& value) {
   if (value.is_object()) {
     for (const auto& [field, text] : value.items()) {
       items.push_back(field);
-      if (auto added = add(string_value(text)); !added) {
-        return std::unexpected(added.error());
-      }
+      TRY(add(string_value(text)));
     }
     return items;
   }
@@ -122,14 +118,11 @@ ParsedAs<std::vector<std::string>> members(const Document& value) {
     if (!pair.is_array() || pair.size() != 2) {
       return std::unexpected("a member of a zset must be [member, score]");
     }
-    auto member = bytes(pair[0], "a member");
-    if (!member) {
-      return std::unexpected(std::move(member.error()));
-    }
+    auto member = TRY(bytes(pair[0], "a member"));
     if (!pair[1].is_number() && !pair[1].is_string()) {
       return std::unexpected("a score must be a number, or a number as text");
     }
-    items.push_back(std::move(*member));
+    items.push_back(std::move(member));
     items.push_back(pair[1].is_string() ? pair[1].get<std::string>() : pair[1].dump());
   }
   return items;
@@ -145,14 +138,11 @@ ParsedAs<ImportLine> entries(const Document& value, const Command& base) {
     if (!entry.is_array() || entry.size() != 2 || !entry[0].is_string() || !entry[1].is_array()) {
       return std::unexpected("an entry of a stream must be [ID, [field, value, ...]]");
     }
-    auto words = list(entry[1], "stream");
-    if (!words) {
-      return std::unexpected(std::move(words.error()));
-    }
-    words->insert(words->begin(), entry[0].get<std::string>());
+    auto words = TRY(list(entry[1], "stream"));
+    words.insert(words.begin(), entry[0].get<std::string>());
     line.commands.push_back(base);
     line.commands.back().code = CommandCode::stream_put;
-    line.commands.back().args = std::move(*words);
+    line.commands.back().args = std::move(words);
   }
   return line;
 }
@@ -222,12 +212,9 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
     return with_args(CommandCode::set, single(string_value(value)));
   }
   if (type == "counter") {
-    const auto number = integer(value);
-    if (!number) {
-      return std::unexpected(number.error());
-    }
+    const auto number = TRY(integer(value));
     base.code = CommandCode::incr;
-    base.number = *number;
+    base.number = number;
     line.commands.push_back(std::move(base));
     return line;
   }
@@ -360,11 +347,8 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
     }
     base.db = db_field->get<std::uint8_t>();
   }
-  auto key = bytes(document["key"], "\"key\"");
-  if (!key) {
-    return std::unexpected(std::move(key.error()));
-  }
-  base.key = std::move(*key);
+  auto key = TRY(bytes(document["key"], "\"key\""));
+  base.key = std::move(key);
   if (!document["type"].is_string()) {
     return std::unexpected("\"type\" must be a string");
   }
@@ -381,9 +365,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
     parsed->ttl_ms = static_cast<std::int64_t>(std::min(ttl->get<std::uint64_t>(), most));
   }
   if (const auto times = document.find("field_ttl_ms"); parsed && times != document.end()) {
-    if (auto added = add_field_times(*times, *parsed); !added) {
-      return std::unexpected(std::move(added.error()));
-    }
+    TRY(add_field_times(*times, *parsed));
   }
   if (const auto last = document.find("last_id"); parsed && last != document.end()) {
     if (document["type"] != "stream" || !last->is_string() || !parsed->commands.empty()) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/kvctl/redis/stream_ids.h"
+#include "common/try.h"
 
 namespace starling::migration {
 namespace {
@@ -55,15 +56,12 @@ std::string_view word(std::string_view text, std::size_t index) {
 RedisResult<std::unique_ptr<Replica>> Replica::start(RedisServer server, const StreamPosition& from,
                                                      Options options) {
   std::unique_ptr<Replica> replica(new Replica(std::move(server), options));
-  auto answer = replica->greet(from, options.timeout);
-  if (!answer) {
-    return std::unexpected(std::move(answer.error()));
-  }
-  replica->has_copy_ = answer->sends_copy;
-  replica->begin_ = answer->begin;
-  replica->stream_ = answer->begin.stream;
-  replica->received_ = answer->begin.offset - 1;
-  replica->applied_ = answer->begin.offset - 1;
+  auto answer = TRY(replica->greet(from, options.timeout));
+  replica->has_copy_ = answer.sends_copy;
+  replica->begin_ = answer.begin;
+  replica->stream_ = answer.begin.stream;
+  replica->received_ = answer.begin.offset - 1;
+  replica->applied_ = answer.begin.offset - 1;
   replica->thread_ = std::thread([self = replica.get()] { self->run(); });
   return replica;
 }
@@ -112,13 +110,10 @@ void Replica::set_error(RedisError error) {
 
 // A master sends PING every ten seconds, and empty lines while it prepares a copy.
 RedisResult<void> Replica::receive() {
-  auto bytes = redis_->stream(poll_interval);
-  if (!bytes) {
-    return std::unexpected(std::move(bytes.error()));
-  }
-  if (!bytes->empty()) {
+  auto bytes = TRY(redis_->stream(poll_interval));
+  if (!bytes.empty()) {
     heard_ = Clock::now();
-    bytes_ += *bytes;
+    bytes_ += bytes;
   } else if (Clock::now() - heard_ > options_.timeout) {
     return std::unexpected(redis_->time_out());
   }
@@ -126,9 +121,7 @@ RedisResult<void> Replica::receive() {
 }
 
 RedisResult<void> Replica::fetch() {
-  if (auto received = receive(); !received) {
-    return received;
-  }
+  TRY(receive());
   // The server begins its stream at the first acknowledgement after it has noticed the end of the
   // copy.
   const bool waits_for_stream = has_copy_ && received_ + 1 == begin_.offset;
@@ -148,20 +141,15 @@ RedisResult<std::string> Replica::line() {
       bytes_.erase(0, end + 2);
       return line;
     }
-    if (auto received = receive(); !received) {
-      return std::unexpected(std::move(received.error()));
-    }
+    TRY(receive());
   }
   return std::unexpected("stopped");
 }
 
 RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
                                             std::chrono::milliseconds timeout) {
-  auto redis = RedisConnection::open(server(), timeout);
-  if (!redis) {
-    return std::unexpected(std::move(redis.error()));
-  }
-  redis_.emplace(std::move(*redis));
+  auto redis = TRY(RedisConnection::open(server(), timeout));
+  redis_.emplace(std::move(redis));
   bytes_.clear();
   redis_->ask({"REPLCONF", "capa", "eof", "capa", "psync2"});
   if (const auto known = redis_->read(); !known) {
@@ -172,25 +160,20 @@ RedisResult<Replica::Answer> Replica::greet(const StreamPosition& from,
   // Valkey writes the dump in a form that this version of it can read. Without one it ends the copy
   // at a hash whose fields expire. Redis does not know the option, which does no harm.
   redis_->ask({"REPLCONF", "version", "9.0.0"});
-  if (const auto told = redis_->read(); !told) {
-    return std::unexpected(told.error());
-  }
+  TRY(redis_->read());
   const bool resumes = !from.stream.empty();
   redis_->ask({"PSYNC", resumes ? from.stream : "?", resumes ? std::to_string(from.offset) : "-1"});
-  const auto answer = line();
-  if (!answer) {
-    return std::unexpected(answer.error());
+  const auto answer = TRY(line());
+  if (answer.starts_with("+FULLRESYNC ")) {
+    return Answer{true, {std::string(word(answer, 1)), leading_number(word(answer, 2)) + 1}};
   }
-  if (answer->starts_with("+FULLRESYNC ")) {
-    return Answer{true, {std::string(word(*answer, 1)), leading_number(word(*answer, 2)) + 1}};
+  if (answer.starts_with("+CONTINUE")) {  // with a new id if the server was promoted
+    return Answer{false,
+                  {answer.contains(' ') ? std::string(word(answer, 1)) : from.stream, from.offset}};
   }
-  if (answer->starts_with("+CONTINUE")) {  // with a new id if the server was promoted
-    return Answer{
-        false, {answer->contains(' ') ? std::string(word(*answer, 1)) : from.stream, from.offset}};
-  }
-  return std::unexpected(answer->starts_with("-NOPERM")
-                             ? refusal(answer->substr(1))
-                             : "it refuses replication: " + answer->substr(1));
+  return std::unexpected(answer.starts_with("-NOPERM")
+                             ? refusal(answer.substr(1))
+                             : "it refuses replication: " + answer.substr(1));
 }
 
 // FAILOVER promotes the first replica whose offset equals that of the master. An offset within a
@@ -230,17 +213,14 @@ void Replica::run() {
 
 // "$1234" and that many bytes, or "$EOF:" and 40 characters that stand again behind the last byte.
 RedisResult<void> Replica::receive_copy() {
-  const auto head = line();
-  if (!head) {
-    return std::unexpected(head.error());
-  }
-  if (!head->starts_with('$')) {
-    return std::unexpected("it sends no dump: " + head->substr(0, 200));
+  const auto head = TRY(line());
+  if (!head.starts_with('$')) {
+    return std::unexpected("it sends no dump: " + head.substr(0, 200));
   }
   constexpr std::string_view marked = "$EOF:";
-  const bool has_mark = head->starts_with(marked);
-  const std::string mark = has_mark ? head->substr(marked.size()) : "";
-  std::uint64_t left = has_mark ? 0 : leading_number(std::string_view(*head).substr(1));
+  const bool has_mark = head.starts_with(marked);
+  const std::string mark = has_mark ? head.substr(marked.size()) : "";
+  std::uint64_t left = has_mark ? 0 : leading_number(std::string_view(head).substr(1));
   bool ended = !has_mark && left == 0;
   while (!ended && !stop_) {
     std::size_t size = 0;
@@ -279,9 +259,7 @@ RedisResult<void> Replica::receive_changes() {
       received_ += bytes_.size();
       bytes_.clear();
     }
-    if (auto fetched = fetch(); !fetched) {
-      return fetched;
-    }
+    TRY(fetch());
   }
   return {};
 }
@@ -334,15 +312,12 @@ RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::u
   std::string problem;
   bool has_moved = false;
   for (const auto& words : commands) {
-    auto reply = redis.read();
-    if (!reply) {
-      return std::unexpected(std::move(reply.error()));
+    auto reply = TRY(redis.read());
+    if (reply.is_error() && problem.empty()) {
+      problem = std::string(words.front()) + ": " + reply.text;
+      has_moved = reply.is_error("MOVED") || reply.is_error("ASK");
     }
-    if (reply->is_error() && problem.empty()) {
-      problem = std::string(words.front()) + ": " + reply->text;
-      has_moved = reply->is_error("MOVED") || reply->is_error("ASK");
-    }
-    last = std::move(*reply);
+    last = std::move(reply);
   }
   if (has_moved) {
     return std::nullopt;
@@ -355,12 +330,9 @@ RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::u
       return std::unexpected(part.text);
     }
   }
-  const auto head = head_in(last.parts[2].text);
-  if (!head) {
-    return std::unexpected(head.error());
-  }
+  const auto head = TRY(head_in(last.parts[2].text));
   RedisReply& dump = last.parts[0];
-  return DumpedValue{.offset = head->offset,
+  return DumpedValue{.offset = head.offset,
                      .dump = dump.kind == RedisReply::Kind::text
                                  ? std::optional(std::move(dump.text))
                                  : std::nullopt,
@@ -368,16 +340,13 @@ RedisResult<std::optional<DumpedValue>> ask_value(RedisConnection& redis, std::u
 }
 
 RedisResult<StreamPosition> ask_head(RedisConnection& redis) {
-  const auto info = redis.call({"INFO", "replication"});
-  return info ? head_in(info->text) : std::unexpected(info.error());
+  const auto info = TRY(redis.call({"INFO", "replication"}));
+  return head_in(info.text);
 }
 
 RedisResult<std::vector<std::string>> ask_streams(RedisConnection& redis) {
-  const auto info = redis.call({"INFO", "replication"});
-  if (!info) {
-    return std::unexpected(info.error());
-  }
-  return std::vector{id_in(info->text, "\nmaster_replid:"), id_in(info->text, "\nmaster_replid2:")};
+  const auto info = TRY(redis.call({"INFO", "replication"}));
+  return std::vector{id_in(info.text, "\nmaster_replid:"), id_in(info.text, "\nmaster_replid2:")};
 }
 
 void note_lost_master(RedisConnection& redis, LeftOut& left_out) {
