@@ -460,6 +460,7 @@ starling_library(starling_node
     node/redis_backend.cc
     node/resources.cc
     node/service_file.cc
+    node/eviction_periods.cc
     node/setup.cc
     node/shutdown.cc
     node/startup.cc

@@ -287,6 +287,7 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
   RedisReplies results(commands.size());
   std::vector<bool> is_done(commands.size());
   std::vector<KeyChange> none;
+  std::optional<Error> expiry;  // any other error goes first
   for (std::size_t i = 0; i < parts_.size();) {
     const bool has_begun = parts_[i].has_begun();
     std::vector<RedisCommand> pipeline(1, request(parts_[i], 0));
@@ -298,7 +299,7 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
         pipeline.push_back(std::move(commands[place]));
       }
     }
-    if (has_begun && places.empty()) {
+    if (has_begun && places.empty() && !commands.empty()) {
       ++i;
       continue;
     }
@@ -312,12 +313,17 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
     }
     const auto taken = replies ? take_page(i, std::move(*replies->back()), none)
                                : std::unexpected(replies.error());
-    if (!taken) {
+    if (!taken && (!commands.empty() || taken.error().reason != ErrorReason::cursor_expired)) {
       co_return std::unexpected(taken.error());
     }
+    expiry = taken ? expiry : taken.error();
+    i += commands.empty() ? 1 : 0;
     for (std::size_t sent = 0; sent < places.size(); ++sent) {
       results[places[sent]] = std::move((*replies)[sent + 1]);
     }
+  }
+  if (expiry) {
+    co_return std::unexpected(std::move(*expiry));
   }
   co_return results;
 }

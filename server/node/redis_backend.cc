@@ -56,6 +56,7 @@ RedisBackend::RedisBackend(NodeResources& node, Parts parts)
       }) {}
 
 void RedisBackend::end_tick() {
+  eviction_periods_.follow(node_.config.data_bound);
   if (state_rewrite_.is_in_progress()) {
     state_rewrite_.run();
     wake_by(now().monotonic_us + StateRewrite::poll_us);
@@ -89,6 +90,7 @@ resp::NodeFacts RedisBackend::facts() const {
   facts.config_file = config.file;
   facts.memory_limit = config.memory_bytes;
   facts.data_bound = config.data_bound;
+  facts.eviction_periods = eviction_periods_.count();
   facts.io_threads = config.io_threads;
   facts.options = shown_options(config);
   facts.rewrites = state_rewrite_.facts();

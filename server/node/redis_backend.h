@@ -12,6 +12,7 @@
 
 #include <asio/steady_timer.hpp>
 
+#include "server/node/eviction_periods.h"
 #include "server/node/load_sampler.h"
 #include "server/node/resources.h"
 #include "server/node/state_rewrite.h"
@@ -34,7 +35,7 @@ class RedisBackend final : public resp::Backend {
   };
   RedisBackend(NodeResources& node, Parts parts);
 
-  // Continues a BGREWRITEAOF.
+  // Continues a BGREWRITEAOF, and notes a bound from the flags or a reload.
   void end_tick();
 
   replica::Replica& replica() override { return *node_.core; }
@@ -53,7 +54,9 @@ class RedisBackend final : public resp::Backend {
                     {{"text", std::string(line)}});
   }
   std::expected<void, std::string> change(const NewOptions& options) override {
-    return node_.live_config.set(options);
+    auto changed = node_.live_config.set(options);
+    eviction_periods_.follow(node_.config.data_bound);
+    return changed;
   }
   std::expected<void, std::string> rewrite_config() override {
     return node_.config.file.empty() ? Backend::rewrite_config() : node_.live_config.save();
@@ -71,6 +74,7 @@ class RedisBackend final : public resp::Backend {
   Parts parts_;
   const std::uint16_t port_;
   StateRewrite state_rewrite_;
+  EvictionPeriods eviction_periods_{node_.config.data / "evictions", node_.log};
   std::mt19937_64 random_{random_number()};
   asio::steady_timer timer_{node_.events.context};
   std::uint64_t wake_us_ = never;                // when the timer fires

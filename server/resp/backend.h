@@ -37,6 +37,7 @@ struct NodeFacts {
   std::uint64_t memory_limit = 0;         // --memory
   std::uint64_t system_memory_bytes = 0;  // of the machine, or the limit of its cgroup
   replica::DataBound data_bound;
+  std::uint64_t eviction_periods = 0;  // how often this data directory was set to evict keys
   std::uint64_t user_cpu_us = 0;
   std::uint64_t system_cpu_us = 0;
   std::uint64_t main_user_cpu_us = 0;  // of the thread that runs commands

@@ -58,8 +58,9 @@ def follow_advice(edge, hub, direction, prefix, advice):
     if "--adopt downloads" in advice:
         return once(edge, hub, f"--{direction}", prefix, "--adopt")
     (named,) = re.findall(rf"once with --overwrite and only (--\w+) '{prefix}'", advice)
-    done = once(edge, hub, "--overwrite", named, prefix)
-    return once(edge, hub, "--overwrite", "--up", prefix) if "then the same with --up" in advice else done
+    if "If the hub is newer, first do the same with --down" in advice and keys_of(hub, prefix) == NEW:
+        once(edge, hub, "--overwrite", "--down", prefix)
+    return once(edge, hub, "--overwrite", named, prefix)
 
 
 def expected_keys(direction, flags, of_edge, of_hub):
@@ -176,6 +177,21 @@ def scenario_older_disk_under_a_running_mirror_with_shards(lab):
         eventually(lambda: keys_of(edge, "shop:") == NEW, "the edge has the later keys")
 
 
+def scenario_replaced_shard_beside_an_expired_one(lab):
+    """the expired cursor of one shard does not hide that another shard of the hub was replaced"""
+    cluster, edge = ShardedCluster(lab, shards=2), lab.node("edge")
+    kept, lost = cluster.nodes
+    for number in range(20):
+        cluster.ask("SET", f"catalog:{number}", 1)
+    once(edge, kept, "--down", "catalog:")
+    lost.kill()
+    eventually(lambda: kept.kvctl("shard", "forget", "s2", "--force").returncode == 0, "the shard is forgotten")
+    lab.node("new", "--shard", "s2", "--slots", "8192-16383", "--meet", kept.doors["peer"])
+    eventually(lambda: kept.kvctl("shard", "status").returncode == 0, "the new shard serves")
+    run_all(kept, "FLUSHDB")
+    check_equal((once(edge, kept, "--down", "catalog:").returncode, len(ask(edge, "KEYS", "catalog:*"))), (7, 20), "exit code and keys")
+
+
 def scenario_interrupted_adoption(lab):
     """--overwrite is refused until an adoption has ended, and takes only one direction"""
     hub, edge = lab.node("hub"), lab.node("edge", "--max-value", "64K")
@@ -206,18 +222,73 @@ def scenario_two_hubs(lab):
 
 
 def scenario_eviction_at_the_edge(lab):
-    """keys that an edge evicts are never deleted at the hub, even after its eviction has ended again"""
+    """keys that an edge evicts are never deleted at the hub: not by a mirror with few permissions, nor after a restart of both"""
     hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
     run_all(edge, *(("SET", f"shop:{number}", "x" * 1000, "EX", 86400) for number in range(2000)))
-    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(hub), "--up", "shop:") as mirror:
+    run_all(edge, "ACL SETUSER mirror on >secret ~* +@all -@dangerous +restore")
+    (lab.path / "password").write_text("secret\n")
+    login = "--user", "mirror", "--password-file", lab.path / "password"
+    with Service(lab, "-n", addresses(edge), *login, "mirror", "--hub", addresses(hub), "--up", "shop:") as mirror:
         mirror.await_note("all keys are compared")
         run_all(edge, "CONFIG SET maxmemory-policy volatile-lru maxmemory 1mb")
         check_equal(mirror.exit_code(), 7, "exit code")
+    for _ in "with the mirror running", "while it is stopped":
+        eventually(lambda: len(ask(edge, "KEYS", "shop:*")) < 2000, "the edge evicts")
+        edge.restart()
+        check_contains(once(edge, hub, "--up", "shop:").stderr, "--adopt", "the advice after a restart without eviction")
+        check_equal(once(edge, hub, "--up", "shop:", "--adopt").returncode, 0, "exit code of the adoption")
+        check_equal([len(ask(node, "KEYS", "shop:*")) for node in (hub, edge)], [2000, 2000], "the keys of both")
+        run_all(edge, "CONFIG SET maxmemory-policy volatile-lru maxmemory 1mb")
+
+
+def scenario_restored_edge_with_a_bound(lab):
+    """the refusal of an edge that evicts does not hide its restore"""
+    hub, edge = mirrored_pair(lab)
+    suffer(edge, "restored")
+    run_all(edge, "CONFIG SET maxmemory-policy allkeys-lru maxmemory 100mb")
+    check_contains(once(edge, hub, "--up", "shop:", "--adopt").stderr, "evicts", "the refusal")
     edge.restart()
-    check(len(ask(edge, "KEYS", "shop:*")) < 2000, "the edge has evicted nothing")
-    check_contains(once(edge, hub, "--up", "shop:").stderr, "--adopt", "the advice after a restart without eviction")
-    check_equal(once(edge, hub, "--up", "shop:", "--adopt").returncode, 0, "exit code of the adoption")
-    check_equal([len(ask(node, "KEYS", "shop:*")) for node in (hub, edge)], [2000, 2000], "the keys of both")
+    once(edge, hub, "--up", "shop:", "--adopt")
+    check_equal((keys_of(edge, "shop:"), keys_of(hub, "shop:")), (NEW, NEW), "the keys of both")
+
+
+def scenario_adoption_that_could_undo_newer_keys(lab):
+    """--adopt is refused for a second hub, for a wider prefix, and after a restore of only the prefix"""
+    hub, edge = mirrored_pair(lab)
+    spare = lab.node("spare")
+    for node in spare, hub:
+        write_old(node, "shop:" if node is spare else "shop2:")
+    for other, options in (spare, ("--up", "shop:", "--hub-name", "spare")), (hub, ("--up", "shop")):
+        check_contains(once(edge, other, *options, "--adopt").stderr, "also uploads these keys", f"the refusal of {options}")
+    check_equal((keys_of(edge, "shop:"), keys_of(edge, "shop2:")), (NEW, EMPTY), "the keys of the edge")
+    suffer(edge, "new disk")
+    edge.ok("restore", f"{edge.data}.backup", "--keys", "shop:*")
+    refused = once(edge, hub, "--up", "shop:", "--adopt")
+    check_contains(refused.stderr, "restored without the cursors", "the refusal after a restore")
+    follow_advice(edge, hub, "up", "shop:", refused.stderr)
+    check_equal((keys_of(edge, "shop:"), keys_of(hub, "shop:")), (NEW, NEW), "the keys after the advice")
+
+
+def scenario_new_values_keep_their_ttls(lab):
+    """a list or document that a new edge has written does not get the TTL of the value that it replaces"""
+    hub, edge = lab.node("hub"), lab.node("edge")
+    for node in hub, edge:
+        run_all(node, f"RPUSH shop:l {node.name}", f'JSON.SET shop:d $ "{node.name}"')
+    run_all(hub, "EXPIRE shop:l 1000", "EXPIRE shop:d 1000")
+    once(edge, hub, "--up", "shop:", "--adopt")
+    check_equal(run_all(hub, "LINDEX shop:l 0", "TTL shop:l", "TTL shop:d"), [b"edge", -1, -1], "the list, and both TTLs at the hub")
+
+
+def scenario_refusal_of_one_prefix(lab):
+    """after the hub has lost its disk, the uploads arrive before the refusal of --down ends the process"""
+    hub, edge = lab.node("hub"), lab.node("edge")
+    run_all(hub, "SET catalog:tea 3")
+    run_all(edge, *(f"SET shop:{number} 1" for number in range(3000)))
+    both = "--down", "catalog:", "--up", "shop:"
+    once(edge, hub, *both)
+    suffer(hub, "new disk")
+    check_contains(edge.fails(7, "mirror", "--hub", addresses(hub), *both), "--down 'catalog:'", "the refusal")
+    check_equal((ask(hub, "DBSIZE"), ask(edge, "GET", "catalog:tea")), (3000, b"3"), "the uploads, and the catalog")
 
 
 def scenario_dead_hub_node(lab):

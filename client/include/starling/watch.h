@@ -91,6 +91,7 @@ class Watch {
   // Runs Redis commands whose first argument is their key, such as {"HGETALL", "cart:1"} or
   // {"MEMORY", "USAGE", "cart:1"}. Unlike other calls, these become a part of the cursor: if a
   // power cut destroys what they have read or written, the watch resets. A command may run twice.
+  // Without commands, every shard checks the cursor.
   Result<RedisReplies> run(std::vector<RedisCommand> commands);
   // `transfer_time` is added to the deadline, for many bytes on a slow link.
   Result<RedisReplies> run(std::vector<RedisCommand> commands,

@@ -102,8 +102,10 @@ void add_whole_write(CopySides& sides, const KeyPair& pair, std::vector<RedisCom
       sides.echoes.expect({.kind = KeyChange::Kind::del, .key = key});
       writes.push_back({"DEL", key});
     }
-  } else if (source.dump == target.dump || (target.dump && sides.mode == CopyMode::complete)) {
+  } else if (source.dump == target.dump) {
     add_expiry_write(sides, pair, writes);
+  } else if (target.dump && sides.mode == CopyMode::complete) {
+    return;
   } else if (source.type == "string") {
     sides.add_write({.key = key, .value = *source.dump, .expires_at_ms = source.expires_at_ms},
                     writes);
@@ -140,8 +142,10 @@ Result<void> copy_in_parts(CopySides& sides, KeyPair& pair) {
     writes.push_back({"XADD", pair.key, "MAXLEN", "0", "0-1", "-", "-"});
   }
   TRY(sides.write(std::exchange(writes, {})));
-  TRY(copy_parts(sides, pair.key, pair.source.type, pair.bytes()));
-  add_expiry_write(sides, pair, writes);
+  const bool is_copied = TRY(copy_parts(sides, pair.key, pair.source.type, pair.bytes()));
+  if (is_copied) {
+    add_expiry_write(sides, pair, writes);
+  }
   return sides.write(writes);
 }
 

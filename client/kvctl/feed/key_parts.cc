@@ -22,6 +22,7 @@ struct KeyCopy {
   const std::string& key;
   const std::string& type;
   std::size_t bytes;
+  bool& keeps_own_value;
 
   [[nodiscard]] bool equalizes() const { return sides.mode == CopyMode::equalize; }
 };
@@ -129,6 +130,7 @@ Result<void> copy_list(const KeyCopy& copy) {
     std::vector<RedisCommand> writes;
     if (wrong != target.end()) {
       if (!may_trim) {
+        copy.keeps_own_value = true;
         return true;
       }
       const std::size_t kept = from + static_cast<std::size_t>(wrong - target.begin());
@@ -242,25 +244,24 @@ Result<void> copy_document(const KeyCopy& copy) {
     return {};
   }
   if (!copy.equalizes() && exists.front().number() != 0) {
-    const auto is_unfinished = is_unfinished_document(target.client(), target.db(), copy.key);
-    if (!is_unfinished || !*is_unfinished) {
-      return is_unfinished ? Result<void>() : std::unexpected(is_unfinished.error());
+    const bool is_unfinished = TRY(is_unfinished_document(target.client(), target.db(), copy.key));
+    if (!is_unfinished) {
+      const bool is_equal = TRY(target_holds(copy, *source));
+      copy.keeps_own_value = !is_equal;
+      return {};
     }
   }
-  auto is_equal = target_holds(copy, *source);
-  if (is_equal && !*is_equal) {
-    TRY(copy.sides.before_write());
-    copy.sides.written_keys.insert(copy.key);
-    const auto written =
-        start_in_parts(target.client(), {{CommandCode::json_set, target.db(), copy.key, {*source}}},
-                       target.native_call(source->size()))
-            .get();
-    is_equal = written ? target_holds(copy, *source) : std::unexpected(written.error());
+  const bool was_equal = TRY(target_holds(copy, *source));
+  if (was_equal) {
+    return {};
   }
-  if (!is_equal) {
-    return std::unexpected(is_equal.error());
-  }
-  return *is_equal ? Result<void>() : std::unexpected(gone_after_write({"JSON.GET", copy.key}));
+  TRY(copy.sides.before_write());
+  copy.sides.written_keys.insert(copy.key);
+  TRY(start_in_parts(target.client(), {{CommandCode::json_set, target.db(), copy.key, {*source}}},
+                     target.native_call(source->size()))
+          .get());
+  const bool is_equal = TRY(target_holds(copy, *source));
+  return is_equal ? Result<void>() : std::unexpected(gone_after_write({"JSON.GET", copy.key}));
 }
 
 using PartCopier = Result<void> (*)(const KeyCopy&);
@@ -279,10 +280,12 @@ PartCopier part_copier(std::string_view type) {
 
 bool has_parts(std::string_view type) { return part_copier(type) != nullptr; }
 
-Result<void> copy_parts(CopySides& sides, const std::string& key, const std::string& type,
+Result<bool> copy_parts(CopySides& sides, const std::string& key, const std::string& type,
                         std::size_t bytes) {
   const PartCopier copier = part_copier(type);
-  return copier != nullptr ? copier({sides, key, type, bytes}) : Result<void>();
+  bool keeps_own_value = false;
+  TRY(copier({sides, key, type, bytes, keeps_own_value}));
+  return !keeps_own_value;
 }
 
 }  // namespace starling::cli

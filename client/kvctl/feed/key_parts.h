@@ -13,8 +13,8 @@ namespace starling::cli {
 // `type` is as TYPE answers.
 [[nodiscard]] bool has_parts(std::string_view type);
 // The key of the target must have this type, or none. Its expiry time is left to the caller.
-// `bytes` is the size of the larger side.
-[[nodiscard]] Result<void> copy_parts(CopySides& sides, const std::string& key,
+// `bytes` is the size of the larger side. False if CopyMode::complete leaves another value there.
+[[nodiscard]] Result<bool> copy_parts(CopySides& sides, const std::string& key,
                                       const std::string& type, std::size_t bytes);
 
 }  // namespace starling::cli

@@ -1,5 +1,6 @@
 // kvctl mirror: its options, and a thread for each prefix.
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <expected>
 #include <string>
@@ -100,6 +101,25 @@ int run_each_once(const Globals& globals, const std::vector<MirrorPlan>& plans) 
   return exit;
 }
 
+// After the failure of one prefix, the others catch up before the process ends.
+int run_mirror_service(const Globals& globals, const std::vector<MirrorPlan>& plans) {
+  std::atomic<int> exit = exit_ok;
+  std::stop_source stop;
+  std::vector<std::jthread> threads;
+  for (const MirrorPlan& plan : plans) {
+    threads.emplace_back([&] {
+      if (const auto failure = mirror_prefix(globals, plan, stop.get_token())) {
+        const int code = fail(globals, *failure);
+        if (stop.request_stop()) {
+          exit = code;
+        }
+      }
+    });
+  }
+  threads.clear();
+  return exit;
+}
+
 }  // namespace
 
 int run_mirror(Session& session, const Invocation& call) {
@@ -109,12 +129,6 @@ int run_mirror(Session& session, const Invocation& call) {
   if (!of_hub) {
     return fail(globals, usage_failure("mirror: " + of_hub.error(), "kvctl help mirror"));
   }
-  std::vector<std::string> upload_state_keys;
-  for (const MirrorPlan& plan : *plans) {
-    if (plan.is_up) {
-      upload_state_keys.push_back(plan.state_key());
-    }
-  }
   for (MirrorPlan& plan : *plans) {
     plan.db = globals.db;
     plan.edge = session.client_options();
@@ -122,17 +136,9 @@ int run_mirror(Session& session, const Invocation& call) {
     plan.hub.connect_timeout = plan.hub.deadline;  // a handshake needs several round trips
     plan.hub.deadline *= std::clamp<int>(static_cast<int>(of_hub->nodes.size()), 2, 4);
     plan.hub.deadline_limits_silence = true;
-    plan.upload_state_keys = upload_state_keys;
   }
-  if (plans->front().is_once) {
-    return run_each_once(globals, *plans);
-  }
-  std::vector<std::jthread> threads;
-  for (const MirrorPlan& plan : *plans) {
-    threads.emplace_back(
-        [&] { exit_with(globals, mirror_prefix(globals, plan).value_or(Failure())); });
-  }
-  return exit_ok;  // not reached: the threads end only with the process
+  return plans->front().is_once ? run_each_once(globals, *plans)
+                                : run_mirror_service(globals, *plans);
 }
 
 }  // namespace starling::cli

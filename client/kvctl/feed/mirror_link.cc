@@ -1,5 +1,7 @@
 #include "client/kvctl/feed/mirror_link.h"
 
+#include <thread>
+
 namespace starling::cli {
 namespace {
 
@@ -52,6 +54,8 @@ void MirrorLink::note_failure(const Error& error) {
     report_->set_problem(error.message);
   }
   outage_.failed(error.message);
+  // Each attempt fetches its page again, and a full side stays so for a while.
+  std::this_thread::sleep_for(error.code == ErrorCode::no_space ? 5s : 0s);
 }
 
 void MirrorLink::note_success() {

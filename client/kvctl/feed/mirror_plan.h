@@ -5,7 +5,6 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include <starling/options.h>
 
@@ -26,7 +25,6 @@ struct MirrorPlan {
   std::chrono::milliseconds interval{};
   Options edge{};
   Options hub{};
-  std::vector<std::string> upload_state_keys{};  // of all prefixes of --up in this process
 
   [[nodiscard]] std::string direction() const { return is_up ? "up" : "down"; }
   // "up:shop17:", or "up@spare:shop17:"

@@ -39,7 +39,9 @@ void MirrorSide::follow(std::string cursor) {
 
 Result<MirrorSide::CursorState> MirrorSide::resume(std::string cursor) {
   follow(std::move(cursor));
-  auto page = next();
+  // A page alone would hide the error of one shard behind the changes or the expiry of another.
+  const auto checked = watch_.run({});
+  auto page = checked ? next() : std::unexpected(checked.error());
   if (page) {
     first_page_ = std::move(*page);
     return CursorState::valid;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/adoption.h"
 #include "common/try.h"
@@ -30,64 +31,100 @@ MirrorStart::MirrorStart(const Globals& globals, const MirrorPlan& plan, MirrorS
 
 // The count of the hub is read first, so it never exceeds that of an intact edge.
 Result<MirrorStart::Way> MirrorStart::prepare() {
-  TRY(check_eviction());
+  const UploadGuard::Eviction eviction = TRY(guard_.eviction_at_edge());
+  if (eviction.is_on) {
+    return refuse("the edge evicts keys",
+                  "the mirror would delete them at the hub, or download them again and again",
+                  "start the edge without --max-data, or with --maxmemory-policy noeviction");
+  }
   const auto uploads = TRY(plan_.is_up ? guard_.uploads_at_hub() : std::nullopt);
   TRY(state_.load());
-  const auto skew = TRY(measure_clock_skew(edge_, hub_, state_->clock_skew_ms));
-  hub_.set_clock_skew(skew);
+  const std::int64_t skew_ms = TRY(measure_clock_skew(edge_, hub_, state_->clock_skew_ms));
+  hub_.set_clock_skew(skew_ms);
   Way way = Way::compare_all;
-  if (state_->owner_cursor.empty()) {
-    TRY(begin_without_cursors());
-  } else {
+  if (!state_->owner_cursor.empty()) {
     way = TRY(begin_with_cursors(uploads));
+  }
+  const bool has_state = !state_->owner_cursor.empty() || state_->is_adopting;
+  if (plan_.is_up && has_state && eviction.periods != state_->eviction_periods) {
+    *state_ = {.is_adopting = true};
+    way = Way::compare_all;
+  }
+  state_->eviction_periods = eviction.periods;
+  if (state_->owner_cursor.empty()) {
+    TRY(begin_without_cursors(uploads.has_value()));
   }
   state_->uploads = std::max(state_->uploads, uploads.value_or(0));
   return way;
 }
 
-// A restart resets the counter of evicted keys, so the setting alone already requires an adoption.
-Result<void> MirrorStart::check_eviction() {
-  const bool evicts = TRY(guard_.edge_evicts());
-  if (!evicts) {
-    if (plan_.is_up && !state_->owner_cursor.empty()) {
-      TRY(guard_.note_evictions());
-    }
-    return {};
-  }
-  TRY(guard_.require_adoption());
-  return refuse("the edge evicts keys",
-                "the mirror would delete them at the hub, or download them again and again",
-                "start the edge without --max-data, or with --maxmemory-policy noeviction");
-}
-
 // ---------------------------------------------------------------- without cursors
 
 // The owner may be an edge with a new disk, or the wrong hub.
-Result<void> MirrorStart::begin_without_cursors() {
+Result<void> MirrorStart::begin_without_cursors(bool hub_has_uploads) {
   TRY(check_new_hub());
-  const auto evicted = TRY(guard_.evicted_keys());
-  const auto has_keys = TRY(copy_has_keys());
-  state_->evicted_keys = evicted;
-  if (has_keys && plan_.is_up && plan_.adopts) {
-    return adopt_missing();
-  }
-  if (has_keys && state_->is_adopting) {
-    return refuse("the hub has keys with this prefix that the edge may lack",
-                  "the edge has evicted keys, or an adoption has not ended",
-                  "--adopt downloads them");
-  }
-  if (!has_keys || plan_.overwrites) {
+  const bool copy_has_keys = TRY(has_keys(plan_.is_up ? hub_ : edge_));
+  if (!copy_has_keys) {
     return {};
   }
-  if (plan_.is_up) {
-    return refuse("the hub has keys with this prefix, which the mirror might delete",
-                  "the edge has no cursors for this prefix: it is new, or has lost its data",
-                  "--adopt downloads them first");
+  if (!plan_.is_up) {
+    return plan_.overwrites
+               ? Result<void>()
+               : refuse("the edge has keys with this prefix, which the mirror might delete",
+                        "the edge has no cursors for this prefix, so it may be their owner",
+                        "check --hub and --down. To replace them by those of the hub, " +
+                            overwrite_with("down"));
   }
-  return refuse(
-      "the edge has keys with this prefix, which the mirror might delete",
-      "the edge has no cursors for this prefix, so it may be their owner",
-      "check --hub and --down. To replace them by those of the hub, " + overwrite_with("down"));
+  std::string doubt = TRY(other_upload());
+  if (doubt.empty() && hub_has_uploads && !state_->is_adopting) {
+    doubt = TRY(restore_without_state());
+  }
+  if (!doubt.empty()) {
+    return plan_.overwrites ? Result<void>() : refuse_to_choose(doubt);
+  }
+  if (plan_.adopts) {
+    return adopt_missing();
+  }
+  if (state_->is_adopting) {
+    return refuse("the hub has keys with this prefix that the edge may lack",
+                  "the edge was set to evict keys, or an adoption has not ended",
+                  "--adopt downloads them");
+  }
+  return plan_.overwrites
+             ? Result<void>()
+             : refuse("the hub has keys with this prefix, which the mirror might delete",
+                      "the edge has no cursors for this prefix: it is new, or has lost its data",
+                      "--adopt downloads them first");
+}
+
+// An edge has one history. An adoption from a hub that lags would undo what another one has.
+Result<std::string> MirrorStart::other_upload() {
+  const std::string of_uploads = std::string(mirror_state_prefix) + "up";
+  MirrorSide states(MirrorSide::Role::edge, plan_.edge, {.prefix = of_uploads, .db = plan_.db},
+                    link_);
+  do {
+    const auto changes = TRY(states.next());
+    for (const KeyChange& state : changes) {
+      const std::string prefix = state.key.substr(state.key.find(':', of_uploads.size()) + 1);
+      if (state.kind == KeyChange::Kind::set && state.key != plan_.state_key() &&
+          prefixes_overlap(prefix, plan_.prefix)) {
+        return "the edge also uploads these keys by the state " + escaped_key(state.key);
+      }
+    }
+  } while (states.is_scanning());
+  return {};
+}
+
+// A merge would take the values of a backup for new ones.
+Result<std::string> MirrorStart::restore_without_state() {
+  const auto status = edge_.client().call<std::string>({.code = CommandCode::status});
+  if (!status && status.error().code != ErrorCode::refused) {
+    return std::unexpected(status.error());
+  }
+  const bool is_restored =
+      !parse_status(status.value_or("")).value_or(StatusView()).predecessors.empty();
+  const bool has_old_keys = TRY(is_restored ? has_keys(edge_) : false);
+  return has_old_keys ? "the edge was restored without the cursors of the mirror" : "";
 }
 
 Result<void> MirrorStart::check_new_hub() {
@@ -103,11 +140,10 @@ Result<void> MirrorStart::check_new_hub() {
 }
 
 // A stream without entries does not count: a worker may have created it with its consumer group.
-Result<bool> MirrorStart::copy_has_keys() {
-  MirrorSide& copy = plan_.is_up ? hub_ : edge_;
-  TRY(copy.restart());
-  while (copy.is_scanning()) {
-    const auto changes = TRY(copy.next());
+Result<bool> MirrorStart::has_keys(MirrorSide& side) {
+  TRY(side.restart());
+  while (side.is_scanning()) {
+    const auto changes = TRY(side.next());
     std::vector<RedisCommand> lengths;
     for (const KeyChange& change : changes) {
       if (change.type != "stream") {
@@ -115,7 +151,7 @@ Result<bool> MirrorStart::copy_has_keys() {
       }
       lengths.push_back({"XLEN", change.key});
     }
-    const auto replies = TRY(copy.read(lengths));
+    const auto replies = TRY(side.read(lengths));
     if (std::ranges::any_of(replies, [](const auto& length) { return length.number() != 0; })) {
       return true;
     }
@@ -158,6 +194,9 @@ Result<MirrorStart::Way> MirrorStart::begin_with_cursors(
                                  "no reachable node has all writes that the mirror has seen; a "
                                  "member that has them must return, or be forgotten"});
   }
+  if (of_edge == CursorState::foreign) {
+    state_->eviction_periods = 0;  // of a new directory
+  }
   if (of_hub == CursorState::foreign) {
     TRY(check_new_hub());
   }
@@ -187,17 +226,16 @@ Result<void> MirrorStart::check_no_other_mirror() {
 }
 
 Result<void> MirrorStart::accept_other_hub() {
-  const bool has_keys = TRY(copy_has_keys());
-  if (!has_keys) {
+  const bool copy_has_keys = TRY(has_keys(plan_.is_up ? hub_ : edge_));
+  if (!copy_has_keys) {
     return check_no_other_mirror();
   }
   return refuse(
       fmt::format("the {} has keys with this prefix, which the mirror might delete",
                   plan_.is_up ? "hub" : "edge"),
       "the hub is not the one of the cursors: it is new, restored from a backup, or a wrong one",
-      plan_.is_up ? "check --hub; a second hub needs --hub-name. To replace its keys by those of "
-                    "the edge, " +
-                        overwrite_with("up")
+      plan_.is_up ? "check --hub. To replace its keys by those of the edge, " +
+                        overwrite_with("up") + ", and with --hub-name if it is a second hub"
                   : "check --hub. The keys of the edge may be newer, so back them up. To replace "
                     "them by those of the hub, " +
                         overwrite_with("down"));
@@ -206,7 +244,9 @@ Result<void> MirrorStart::accept_other_hub() {
 // The feed of the hub tells what the edge has uploaded since its state, if it still reaches back.
 Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t uploads_at_hub) {
   const std::string cause = "the edge was restored from a backup, or runs on an older disk";
-  if (of_hub == CursorState::valid && plan_.adopts) {
+  const std::string other = TRY(other_upload());
+  const bool may_adopt = of_hub == CursorState::valid && other.empty();
+  if (may_adopt && plan_.adopts) {
     const std::string kept = fmt::format("{}replaced:{}:", mirror_state_prefix, uploads_at_hub);
     print_note(globals_, mirror_subject(plan_),
                fmt::format("{}; downloading its later uploads. The keys that they replace stay for "
@@ -217,23 +257,28 @@ Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t up
     if (adopted || adopted.error().reason != ErrorReason::cursor_expired) {
       return adopted;
     }
-  } else if (of_hub == CursorState::valid && !plan_.overwrites) {
+  } else if (may_adopt && !plan_.overwrites) {
     return refuse("the hub may have newer keys with this prefix than the edge", cause,
                   "--adopt downloads the later uploads first");
   }
   // A hub with a count but no keys has received their deletes.
-  const bool may_be_newer = TRY(uploads_at_hub > 0 ? true : copy_has_keys());
+  const bool may_be_newer = TRY(uploads_at_hub > 0 ? true : has_keys(hub_));
   if (!may_be_newer || plan_.overwrites) {
     return {};
   }
-  return refuse("the hub may have newer keys with this prefix than the edge",
-                cause + ", and the hub no longer knows the changes since then",
-                fmt::format("check --hub, and back up both sides. To keep the keys of the hub, {}, "
-                            "and then the same with --up. With --up alone, those of the edge stay",
-                            overwrite_with("down")));
+  return refuse_to_choose(
+      cause + ", and " +
+      (other.empty() ? "the hub no longer knows the changes since then" : other));
 }
 
 // ---------------------------------------------------------------- refusals
+
+std::unexpected<Error> MirrorStart::refuse_to_choose(std::string cause) {
+  return refuse("either side may have the newer keys with this prefix", std::move(cause),
+                fmt::format("check --hub, and back up both sides. If the edge is newer, {}. If the "
+                            "hub is newer, first do the same with --down",
+                            overwrite_with("up")));
+}
 
 std::string MirrorStart::overwrite_with(std::string_view direction) const {
   return fmt::format("run the mirror once with --overwrite and only --{} '{}'", direction,

@@ -36,8 +36,10 @@ class MirrorStart {
  private:
   using CursorState = MirrorSide::CursorState;
 
-  [[nodiscard]] Result<void> check_eviction();
-  [[nodiscard]] Result<void> begin_without_cursors();
+  [[nodiscard]] Result<void> begin_without_cursors(bool hub_has_uploads);
+  // Each returns a reason why an adoption is not safe, or an empty text.
+  [[nodiscard]] Result<std::string> other_upload();
+  [[nodiscard]] Result<std::string> restore_without_state();
   [[nodiscard]] Result<Way> begin_with_cursors(std::optional<std::uint64_t> uploads_at_hub);
   [[nodiscard]] Result<void> check_new_hub();
   [[nodiscard]] Result<void> check_no_other_mirror();
@@ -45,7 +47,8 @@ class MirrorStart {
   [[nodiscard]] Result<void> adopt_missing();
   [[nodiscard]] Result<void> catch_up_with_hub(CursorState of_hub, std::uint64_t uploads_at_hub);
   [[nodiscard]] Result<void> check_adopted(Result<RefusedKeys> outcome);
-  [[nodiscard]] Result<bool> copy_has_keys();
+  [[nodiscard]] static Result<bool> has_keys(MirrorSide& side);
+  [[nodiscard]] std::unexpected<Error> refuse_to_choose(std::string cause);
   [[nodiscard]] std::string overwrite_with(std::string_view direction) const;
   [[nodiscard]] std::unexpected<Error> refuse(std::string what, std::string cause,
                                               std::string advice);

@@ -19,7 +19,7 @@ MirrorState MirrorState::decode(const std::string& text) {
             .hub = json.value("hub", ""),
             .is_adopting = json.value("adopting", false),
             .uploads = json.value("uploads", std::uint64_t{0}),
-            .evicted_keys = json.value("evicted_keys", std::int64_t{0}),
+            .eviction_periods = json.value("eviction_periods", std::int64_t{0}),
             .clock_skew_ms = json.value("clock_skew_ms", std::int64_t{0})};
   } catch (const nlohmann::json::exception&) {
     return {};
@@ -27,10 +27,13 @@ MirrorState MirrorState::decode(const std::string& text) {
 }
 
 std::string MirrorState::encode() const {
-  return nlohmann::json{
-      {"owner", owner_cursor},         {"copy", copy_cursor}, {"hub", hub},
-      {"adopting", is_adopting},       {"uploads", uploads},  {"evicted_keys", evicted_keys},
-      {"clock_skew_ms", clock_skew_ms}}
+  return nlohmann::json{{"owner", owner_cursor},
+                        {"copy", copy_cursor},
+                        {"hub", hub},
+                        {"adopting", is_adopting},
+                        {"uploads", uploads},
+                        {"eviction_periods", eviction_periods},
+                        {"clock_skew_ms", clock_skew_ms}}
       .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
 }
 

@@ -17,9 +17,9 @@ struct MirrorState {
   std::string hub{};  // its addresses
   // The edge lacks keys that the hub has to give back. `copy_cursor` tells how far that is.
   bool is_adopting = false;
-  std::uint64_t uploads = 0;       // the number of rounds that have written to the hub
-  std::int64_t evicted_keys = 0;   // the counter of the edge when it last had all of its keys
-  std::int64_t clock_skew_ms = 0;  // by which the hub is ahead
+  std::uint64_t uploads = 0;          // the number of rounds that have written to the hub
+  std::int64_t eviction_periods = 0;  // of the edge when it last had all of its keys
+  std::int64_t clock_skew_ms = 0;     // by which the hub is ahead
 
   // Version 0.3.0 wrote the two cursors as two lines.
   [[nodiscard]] static MirrorState decode(const std::string& text);

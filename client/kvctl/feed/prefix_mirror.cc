@@ -32,7 +32,7 @@ class PrefixMirror {
                PostponedKeys& postponed, ServiceReport* report)
       : globals_(globals), plan_(plan), link_(link), postponed_(postponed), report_(report) {}
 
-  [[nodiscard]] Result<void> follow();
+  [[nodiscard]] Result<void> follow(const std::stop_token& stop);
   [[nodiscard]] const std::optional<Failure>& refusal() const { return start_.refusal(); }
 
  private:
@@ -74,11 +74,12 @@ class PrefixMirror {
   Clock::time_point clocks_read_at_ = Clock::now();
 };
 
-Result<void> PrefixMirror::follow() {
+Result<void> PrefixMirror::follow(const std::stop_token& stop) {
   TRY(begin());
   do {
     TRY(round());
-  } while (!plan_.is_once || !owner_.is_caught_up() || !copy_.is_caught_up() || has_unseen_writes_);
+  } while (!(plan_.is_once || stop.stop_requested()) || !owner_.is_caught_up() ||
+           !copy_.is_caught_up() || has_unseen_writes_);
   return {};
 }
 
@@ -259,7 +260,8 @@ Failure final_failure(const MirrorPlan& plan, const Error& error) {
 
 }  // namespace
 
-std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan) {
+std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan,
+                                     const std::stop_token& stop) {
   std::optional<ServiceReport> reporter;
   if (!plan.is_once) {
     const std::string name = plan.prefix + (plan.hub_name.empty() ? "" : "@" + plan.hub_name);
@@ -271,7 +273,7 @@ std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan) {
   PostponedKeys postponed(globals, plan, report);
   for (;;) {
     PrefixMirror mirror(globals, plan, link, postponed, report);
-    const auto followed = mirror.follow();
+    const auto followed = mirror.follow(stop);
     if (followed) {
       return postponed.size() == 0 ? std::optional<Failure>()
                                    : postponed_failure(plan, postponed.size());

@@ -2,13 +2,16 @@
 #pragma once
 
 #include <optional>
+#include <stop_token>
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/feed/mirror_plan.h"
 
 namespace starling::cli {
 
-// Returns only with `is_once`, or after a failure that no retry removes.
-[[nodiscard]] std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan);
+// Returns after a failure that no retry removes. With `is_once`, or after a stop request, it also
+// returns once both sides are equal.
+[[nodiscard]] std::optional<Failure> mirror_prefix(const Globals& globals, MirrorPlan plan,
+                                                   const std::stop_token& stop = {});
 
 }  // namespace starling::cli

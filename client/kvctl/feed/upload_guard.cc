@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 #include <string>
+#include <vector>
 
 #include <nlohmann/json.hpp>
 
@@ -23,52 +24,33 @@ Result<std::optional<std::uint64_t>> UploadGuard::uploads_at_hub() {
               : std::nullopt;
 }
 
-Result<bool> UploadGuard::edge_evicts() {
+// A node before 0.4.0 tells only its status, and only with the permission for that.
+Result<UploadGuard::Eviction> UploadGuard::eviction_at_edge() {
+  const auto page = edge_.client().call<FromRedis<starling::RedisReply>>(
+      keyless_command({"CRDT.CHANGES", "NOW", "DETAIL", "EVICTION"}));
+  if (page) {
+    std::vector<starling::RedisReply> items = page->list();
+    items.resize(6);
+    return Eviction{items[4].number() == 1, items[5].number().value_or(0)};
+  }
+  if (page.error().code != ErrorCode::bad_request) {
+    return std::unexpected(page.error());
+  }
   const auto status = edge_.client().call<std::string>({.code = CommandCode::status});
   if (!status && status.error().code != ErrorCode::refused) {
     return std::unexpected(status.error());
   }
   const auto json = nlohmann::json::parse(status.value_or("{}"), nullptr, false);
-  return json.is_object() && json.value("/data/max_bytes"_json_pointer, std::uint64_t{0}) > 0 &&
-         json.value("/data/policy"_json_pointer, "") != "noeviction";
-}
-
-// The status has this counter only while a bound is set.
-Result<std::int64_t> UploadGuard::evicted_keys() {
-  constexpr std::string_view field = "\nevicted_keys:";
-  const auto info =
-      edge_.client().call<FromRedis<starling::RedisReply>>(keyless_command({"INFO", "stats"}));
-  if (!info && info.error().code != ErrorCode::refused) {
-    return std::unexpected(info.error());
-  }
-  const std::string text = info ? info->text().value_or("") : "";
-  const std::size_t at = text.find(field);
-  return at == std::string::npos ? 0 : std::strtoll(&text[at + field.size()], nullptr, 10);
-}
-
-Result<bool> UploadGuard::note_evictions() {
-  const std::int64_t evicted = TRY(evicted_keys());
-  if (evicted == 0 || evicted == state_->evicted_keys) {
-    state_->evicted_keys = evicted;
-    return false;
-  }
-  TRY(require_adoption());
-  return true;
-}
-
-Result<void> UploadGuard::require_adoption() {
-  const std::string text = MirrorState{.is_adopting = true}.encode();
-  for (const std::string& key : plan_.upload_state_keys) {
-    TRY(edge_.client().command({"SET", key, text, "XX"}, plan_.db));
-  }
-  return {};
+  return Eviction{json.is_object() &&
+                  json.value("/data/max_bytes"_json_pointer, std::uint64_t{0}) > 0 &&
+                  json.value("/data/policy"_json_pointer, "") != "noeviction"};
 }
 
 // The state is stored each time, because that fails after a flush.
 Result<void> UploadGuard::before_upload() {
-  const bool has_evicted = TRY(note_evictions());
-  if (has_evicted) {
-    return std::unexpected(Error{ErrorCode::behind, "the edge has evicted keys"});
+  const Eviction eviction = TRY(eviction_at_edge());
+  if (eviction.is_on || eviction.periods != state_->eviction_periods) {
+    return std::unexpected(Error{ErrorCode::behind, "the edge may have evicted keys"});
   }
   if (count_written_.valid()) {
     return state_.store();

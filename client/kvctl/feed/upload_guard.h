@@ -21,14 +21,11 @@ class UploadGuard {
 
   // Empty if the hub has no count.
   [[nodiscard]] Result<std::optional<std::uint64_t>> uploads_at_hub();
-  // True if the edge is set to evict keys. A user without the permission gets false.
-  [[nodiscard]] Result<bool> edge_evicts();
-  // Since the start of the edge. A user without the permission gets 0.
-  [[nodiscard]] Result<std::int64_t> evicted_keys();
-  // True, after `require_adoption`, if the edge has evicted keys since the state was stored.
-  [[nodiscard]] Result<bool> note_evictions();
-  // For all prefixes of --up.
-  [[nodiscard]] Result<void> require_adoption();
+  struct Eviction {
+    bool is_on = false;
+    std::int64_t periods = 0;  // how often it has been turned on
+  };
+  [[nodiscard]] Result<Eviction> eviction_at_edge();
 
   // Between a read of the edge and the write to the hub that follows from it.
   [[nodiscard]] Result<void> before_upload();

@@ -20,7 +20,7 @@ inline constexpr CommandInfo crdt_rows[] = {
      ""},
     {"crdt.changes", -2, readonly | noscript | blocking | no_multi, 0, 0, 0, Group::starling, "0.3.0",
      "The keys that have changed since a cursor, with their present values; any node takes the cursor", ReplyShape::mixed, {},
-     "<NOW | ALL | cursor> [PREFIX prefix] [COUNT count] [BLOCK milliseconds] [DETAIL TTL]"},
+     "<NOW | ALL | cursor> [PREFIX prefix] [COUNT count] [BLOCK milliseconds] [DETAIL TTL|EVICTION]"},
     {"crdt.conflicts", -1, readonly, 0, 0, 0, Group::starling, "0.1.0",
      "The latest writes that lost to a concurrent one", ReplyShape::mixed, {},
      "[COUNT count] [KEY key]"},

@@ -31,6 +31,7 @@ struct FeedRequest {
   replica::FeedScope scope;
   std::size_t count = 1000;
   bool names_ttls = false;
+  bool tells_eviction = false;
   std::optional<std::uint64_t> until_us{};  // of BLOCK
 };
 
@@ -40,8 +41,10 @@ std::optional<FeedRequest> parse_feed_request(const Call& call) {
   constexpr std::int64_t longest_block_ms = std::int64_t{1} << 40;
   FeedRequest request{.scope = {call.db}};
   for (std::size_t i = 2; i < call.size(); i += 2) {
-    if (i + 1 < call.size() && is_word(call[i], "DETAIL") && is_word(call[i + 1], "TTL")) {
-      request.names_ttls = true;
+    const std::string_view detail =
+        i + 1 < call.size() && is_word(call[i], "DETAIL") ? call[i + 1] : "";
+    if (is_word(detail, "TTL") || is_word(detail, "EVICTION")) {
+      (is_word(detail, "TTL") ? request.names_ttls : request.tells_eviction) = true;
       continue;
     }
     const bool is_count = is_word(call[i], "COUNT");
@@ -161,20 +164,26 @@ class FeedPage {
 
   void write(const FeedCursor& cursor) const {
     const replica::ServedSlots* const served = call_.server.shard().served();
-    call_.reply.array(4);
+    call_.reply.array(request_.tells_eviction ? 6 : 4);
     call_.reply.bulk(cursor.text());
     changes_.write(call_.reply);
     call_.reply.bulk(cursor.scan ? "scan" : cursor.position != cursor.seen ? "more" : "end");
     call_.reply.bulk((served != nullptr ? served->slots : shard::Slots::all()).text());
+    if (request_.tells_eviction) {
+      const NodeFacts facts = call_.server.backend().facts();
+      const auto& [max_bytes, policy] = facts.data_bound;
+      call_.reply.integer(max_bytes > 0 && policy != replica::EvictionPolicy::noeviction ? 1 : 0);
+      call_.reply.integer(static_cast<std::int64_t>(facts.eviction_periods));
+    }
   }
 
  private:
-  static constexpr std::size_t max_bytes = 1u << 20;  // and one more value
+  static constexpr std::size_t max_page_bytes = 1u << 20;  // and one more value
   static constexpr std::size_t keys_per_step = 1000;
 
   [[nodiscard]] bool has_room() const {
-    return changes_.size() < request_.count && changes_.bytes() < max_bytes && !call_.tx->error() &&
-           !call_.tx->must_retry();
+    return changes_.size() < request_.count && changes_.bytes() < max_page_bytes &&
+           !call_.tx->error() && !call_.tx->must_retry();
   }
 
   [[nodiscard]] bool shows(const ObjectKey& key) const {
