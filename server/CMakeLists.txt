@@ -262,7 +262,6 @@ starling_library(starling_resp
     resp/access/logins.cc
     resp/access/native_permissions.cc
     resp/access/password_keys.cc
-    resp/access/secret_arguments.cc
     resp/access/selector.cc
     resp/access/user.cc
     resp/access/user_changes.cc
@@ -286,7 +285,6 @@ starling_library(starling_resp
     resp/commands/group_reading.cc
     resp/commands/hash_deadlines.cc
     resp/commands/hashes.cc
-    resp/commands/help.cc
     resp/commands/hyperloglogs.cc
     resp/commands/info.cc
     resp/commands/json_reads.cc
@@ -346,13 +344,9 @@ starling_library(starling_resp
     resp/strong/forwarding.cc
     resp/strong/proxies.cc
     resp/strong/proxy.cc
-    resp/table/command_categories.cc
     resp/table/command_keys.cc
-    resp/table/command_notes.cc
     resp/table/command_table.cc
-    resp/table/key_flags.cc
     resp/table/refusals.cc
-    resp/table/registry.cc
     resp/table/request_problems.cc
     resp/table/sort_options.cc
     resp/values/dump.cc

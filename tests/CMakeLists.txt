@@ -178,7 +178,6 @@ starling_test(test_resp LABEL unit
     server/resp/connection_test.cc
     server/resp/crdt_commands_test.cc
     server/resp/pubsub_test.cc
-    server/resp/registry_test.cc
     server/resp/traces_test.cc
     server/resp/tracking_test.cc
     server/resp/latency_test.cc

@@ -23,8 +23,7 @@ CORE_ROOMS = {
 # Folders of the Redis protocol that see little of the others.
 RESP_ROOMS = {
     "protocol": [],
-    "command_rows": ["table/"],
-    "table": ["command_rows/", "commands/families.h", "call.h"],
+    "table": ["commands/families.h", "call.h", "protocol/arguments.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
 OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
@@ -123,7 +122,7 @@ BORDERS = [
 # storage/rocksdb/ is reached by its own files, by the composition root and shell, by benchmarks and by tests outside sim.
 ROCKSDB_STORE_USERS = ["storage/rocksdb/", "server/node/", "server/offline/", "bench/", "tests/storage/", "tests/server/", "tests/e2e/"]
 # The functions of the commands are reached through the table.
-COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/registry", "tests/"]
+COMMANDS_USERS = ["server/resp/commands/", "server/resp/table/command_table.cc", "tests/"]
 
 # Libraries with one home: (what it is, what its includes look like, who may include it).
 ASIO_HOMES = ["server/net/", "server/http/", "server/node/", "client/", "bench/",

@@ -33,12 +33,12 @@ bool is_ordinary(const wire::Command& command) {
   return command.code < wire::CommandCode::scan && command.code != wire::CommandCode::restore;
 }
 
-bool may_write(const wire::Command& command, const resp::Registry& registry) {
+bool may_write(const wire::Command& command) {
   if (command.code != wire::CommandCode::redis || command.args.empty()) {
     return wire::is_write(command.code);
   }
-  const resp::Command* known = registry.find(command.args.front());
-  return known == nullptr || !known->info->has(resp::flag::readonly);
+  const resp::CommandInfo* known = resp::find_command(command.args.front());
+  return known == nullptr || !known->has(resp::flag::readonly);
 }
 
 std::string refusal(std::uint64_t request, wire::Error error) {
@@ -350,7 +350,7 @@ bool ClientSession::is_paused(const wire::Request& request) const {
   const resp::Pause& pause = listener_.users_->pause();
   const std::uint64_t now_us = listener_.core_.now_us();
   return std::ranges::any_of(request.commands, [&](const wire::Command& command) {
-    const bool writes = may_write(command, listener_.users_->registry());
+    const bool writes = may_write(command);
     return (writes || is_ordinary(command)) && pause.holds(writes, now_us);
   });
 }

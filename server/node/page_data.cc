@@ -17,10 +17,7 @@ namespace {
 using TwoWords = std::array<std::string_view, 2>;
 
 resp::Denial denial_of(const resp::User& user, TwoWords words) {
-  const resp::CommandInfo& command = *resp::find_command(words[0]);
-  const resp::CommandInfo& info =
-      command.subcommands.empty() ? command : *resp::find_subcommand(command, words[1]);
-  return user.check(info, words).denial;
+  return user.check(*resp::command_of(words), words).denial;
 }
 
 bool may_read_key(const resp::User& user, std::string_view key) {

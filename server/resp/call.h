@@ -78,14 +78,6 @@ struct Call {
   [[nodiscard]] bool pattern_fits(std::string_view pattern) const;
 };
 
-using Handler = void (*)(Call&);
-
-// Ties a command of the table to its function.
-struct Binding {
-  std::string_view name;  // "set", or "client|list" for a subcommand
-  Handler run;
-};
-
 [[nodiscard]] std::string upper_case(std::string_view text);
 [[nodiscard]] std::string lower(std::string_view text);  // of ASCII
 

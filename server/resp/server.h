@@ -34,7 +34,7 @@
 #include "server/resp/slow_log.h"
 #include "server/resp/statistics.h"
 #include "server/resp/strong/proxies.h"
-#include "server/resp/table/registry.h"
+#include "server/resp/table/command_table.h"
 
 namespace starling::resp {
 
@@ -105,7 +105,6 @@ class Server {
     options_.max_clients = max_clients;
     options_.max_reply_bytes = max_reply_bytes;
   }
-  [[nodiscard]] const Registry& registry() const { return registry_; }
   [[nodiscard]] RequestParser::Limits parser_limits() const;
   [[nodiscard]] const replica::ShardState& shard() const {
     return backend_.replica().shard_state();
@@ -166,7 +165,6 @@ class Server {
 
   Backend& backend_;
   Options options_;
-  Registry registry_;
   Pause pause_;
   LoadShedder load_shedder_;
   PushBudget push_budget_;

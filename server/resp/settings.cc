@@ -7,7 +7,6 @@
 #include <optional>
 
 #include "crdt/string.h"
-#include "server/resp/access/secret_arguments.h"
 #include "server/resp/call.h"
 #include "server/resp/redis_parameters.h"
 #include "server/resp/server.h"

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "server/resp/access/secret_arguments.h"
-
 namespace starling::resp {
 namespace {
 
@@ -30,7 +28,7 @@ void SlowLog::note(const CommandInfo& info, std::span<const std::string_view> ar
       next_id_++, unix_s, took_us, {}, std::string(client.address), std::string(client.name)};
   const bool too_many = args.size() > max_args;
   for (std::size_t i = 0; i < (too_many ? max_args - 1 : args.size()); ++i) {
-    entry.args.push_back(shortened(is_secret(info, args, i) ? redacted : args[i]));
+    entry.args.push_back(shortened(loggable(info, args, i)));
   }
   if (too_many) {
     entry.args.push_back("... (" + std::to_string(args.size() - max_args + 1) + " more arguments)");

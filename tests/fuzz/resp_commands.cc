@@ -34,7 +34,7 @@ const Commands& commands_on_data() {
   static const Commands commands = [] {
     Commands all = every_command();
     std::erase_if(all, [](const CommandInfo* facts) {
-      return facts->group > resp::Group::transactions || facts->first_key == 0;
+      return facts->group > resp::Group::transactions || facts->keys.first == 0;
     });
     return all;
   }();

@@ -134,7 +134,7 @@ RespPlay::Before RespPlay::before(const Session& session) {
   if (session.multi().is_open()) {
     before.multi_subscribes = std::ranges::any_of(
         session.multi().commands(),
-        [](const resp::QueuedCommand& queued) { return subscribes(queued.command->info->name); });
+        [](const resp::QueuedCommand& queued) { return subscribes(queued.command->name); });
   }
   return before;
 }

@@ -5,9 +5,7 @@
 #include <functional>
 
 #include "server/resp/call.h"
-#include "server/resp/table/command_categories.h"
 #include "server/resp/table/command_keys.h"
-#include "server/resp/table/key_flags.h"
 
 namespace starling::resp {
 namespace {
@@ -42,9 +40,9 @@ CommandCatalog::CommandCatalog() {
   }
   std::ranges::sort(subcommands_);
   for (const CommandInfo* info : commands_) {
-    const KeyFlags flags = takes_keys(*info) ? key_flags(*info) : KeyFlags{};
+    const KeySpec& keys = info->keys;
     uses_.push_back(
-        {use_in(flags.first), use_in(flags.others.empty() ? flags.first : flags.others)});
+        {use_in(keys.flags), use_in(keys.other_flags.empty() ? keys.flags : keys.other_flags)});
   }
   for (const std::string_view name : category_names) {
     categories_.push_back({name, {}, {}});
@@ -69,14 +67,6 @@ std::size_t CommandCatalog::number(const CommandInfo& info) const {
   return found->second;
 }
 
-const CommandInfo* CommandCatalog::find(std::string_view name) {
-  const std::size_t bar = name.find('|');
-  const CommandInfo* const info = find_command(name.substr(0, bar));
-  return info == nullptr || bar == std::string_view::npos
-             ? info
-             : find_subcommand(*info, name.substr(bar + 1));
-}
-
 CommandSet CommandCatalog::reach(const CommandInfo& info) const {
   CommandSet set;
   const std::size_t first = number(info);
@@ -93,11 +83,11 @@ const CommandCatalog::Category* CommandCatalog::category(std::string_view name) 
 
 KeyUse CommandCatalog::use_of_key(const CommandInfo& info, std::span<const std::string_view> args,
                                   std::size_t place) const {
-  if (const auto flags = key_flags_by_options(info, args)) {
-    return use_in(*flags);
+  if (info.keys.flags_by_options != nullptr) {
+    return use_in(key_flags(info, args, place));
   }
   const Uses& uses = uses_[number(info)];
-  return std::cmp_equal(place, info.first_key) ? uses.first : uses.others;
+  return std::cmp_equal(place, info.keys.first) ? uses.first : uses.others;
 }
 
 }  // namespace starling::resp

@@ -39,8 +39,6 @@ class CommandCatalog {
   // In the order of the table, each command before its subcommands.
   [[nodiscard]] std::span<const CommandInfo* const> commands() const { return commands_; }
   [[nodiscard]] std::size_t number(const CommandInfo& info) const;
-  // "config" or "config|get", in any case; null if there is none.
-  [[nodiscard]] static const CommandInfo* find(std::string_view name);
   // The command and its subcommands.
   [[nodiscard]] CommandSet reach(const CommandInfo& info) const;
 

@@ -21,11 +21,6 @@ bool has_spaces(std::string_view text) {
                              [](unsigned char c) { return std::isspace(c) != 0 || c == '\0'; });
 }
 
-bool names_channels(const CommandInfo& info) {
-  return info.name == "publish" || info.name == "spublish" || info.name == "subscribe" ||
-         info.name == "ssubscribe" || info.name == "psubscribe";
-}
-
 bool has_argument(const std::vector<std::string>& arguments, std::string_view wanted) {
   return std::ranges::any_of(arguments,
                              [&](const auto& known) { return lower(known) == lower(wanted); });
@@ -155,7 +150,7 @@ Selector::Result Selector::change_commands(std::string_view rule) {
     set(category->reach, allowed);
     return {};
   }
-  if (const CommandInfo* const info = CommandCatalog::find(name)) {
+  if (const CommandInfo* const info = find_by_full_name(name)) {
     set(catalog.reach(*info), allowed);
     return {};
   }
@@ -168,7 +163,7 @@ Selector::Result Selector::change_commands(std::string_view rule) {
 Selector::Result Selector::allow_first_argument(std::string_view name) {
   const std::size_t bar = name.rfind('|');
   const CommandInfo* const info =
-      bar == std::string_view::npos ? nullptr : CommandCatalog::find(name.substr(0, bar));
+      bar == std::string_view::npos ? nullptr : find_by_full_name(name.substr(0, bar));
   if (info == nullptr) {
     return unexpected(unknown_in_rule);
   }
@@ -238,8 +233,8 @@ Verdict Selector::check(AccessRequest& request) const {
     return {Denial::command, 0};
   }
   const bool has_one_key =
-      info.first_key > 0 && info.first_key == info.last_key && !info.has(flag::movablekeys);
-  const auto first = static_cast<std::size_t>(info.first_key);
+      info.keys.first > 0 && info.keys.first == info.keys.last && !info.has(flag::movablekeys);
+  const auto first = static_cast<std::size_t>(info.keys.first);
   if (!all_keys_ && has_one_key && first < request.args.size()) {  // the usual case, without a list
     const KeyUse use = CommandCatalog::get().use_of_key(info, request.args, first);
     if (use.is_key && !allows_key(request.args[first], use)) {
@@ -252,12 +247,12 @@ Verdict Selector::check(AccessRequest& request) const {
       }
     }
   }
-  if (!all_channels_ && names_channels(info)) {
+  if (!all_channels_ && info.has_any(flag::one_channel | flag::channel_list | flag::pattern_list)) {
     // A script may ask about a request that lacks its arguments (redis.acl_check_cmd).
     const std::size_t end =
-        std::min(info.name.ends_with("publish") ? 2 : SIZE_MAX, request.args.size());
+        std::min(info.has(flag::one_channel) ? 2 : SIZE_MAX, request.args.size());
     for (std::size_t i = 1; i < end; ++i) {
-      if (!allows_channel(request.args[i], info.name == "psubscribe")) {
+      if (!allows_channel(request.args[i], info.has(flag::pattern_list))) {
         return {Denial::channel, i};
       }
     }

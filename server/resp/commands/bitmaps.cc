@@ -568,6 +568,15 @@ void reply_bit_fields(const Call& call, const Object& object, const std::vector<
   }
 }
 
+// A request that only has GET reads. A malformed request counts as a write.
+std::string_view bitfield_key_flags(Args args) {
+  std::size_t i = 2;
+  while (i < args.size() && (is_word(args[i], "GET") || is_word(args[i], "OVERFLOW"))) {
+    i += is_word(args[i], "GET") ? 3 : 2;
+  }
+  return i == std::max<std::size_t>(args.size(), 2) ? "RO access" : "RW access update";
+}
+
 void bitfield(Call& call) {
   const auto fields = read_fields(call);
   if (!fields) {
@@ -617,13 +626,45 @@ void bitfield(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> bitmap_commands() {
-  static constexpr std::array bindings{
-      Binding{"setbit", set_bit},       Binding{"getbit", get_bit}, Binding{"bitcount", bitcount},
-      Binding{"bitpos", bitpos},        Binding{"bitop", bitop},    Binding{"bitfield", bitfield},
-      Binding{"bitfield_ro", bitfield},
+CommandRows bitmap_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"bitcount", bitcount, -2, readonly | on_data, one_key("RO access"),
+     Group::bitmap, "2.6.0", ReplyShape::integer, "key [start end [BYTE|BIT]]",
+     "The number of bits that are set", "O(N) for the bytes of the value"},
+    {"bitfield", bitfield, -2, write | denyoom | on_data,
+     one_key("RW access update variable_flags", bitfield_key_flags),
+     Group::bitmap, "3.2.0", ReplyShape::array,
+     "key [GET encoding offset|[OVERFLOW WRAP|SAT|FAIL] SET encoding offset value|INCRBY "
+     "encoding offset increment ...]",
+     "Reads and writes integers of any number of bits within a string",
+     "O(N) for the bytes of the value",
+     "Writes the whole value: of two concurrent ones the later is read, and their bits do not "
+     "merge."},
+    {"bitfield_ro", bitfield, -2, readonly | fast | on_data, one_key("RO access"),
+     Group::bitmap, "6.0.0", ReplyShape::array, "key [GET encoding offset ...]",
+     "Reads integers of any number of bits within a string", "O(N) for the bytes of the value"},
+    {"bitop", bitop, -4, write | denyoom | on_data, key_range(2, -1, 1, "OW update", "RO access"),
+     Group::bitmap, "2.6.0", ReplyShape::integer,
+     "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destkey key [key ...]",
+     "Combines strings bit by bit", "O(N) for the bytes of all values",
+     "Writes the whole value: of two concurrent ones the later is read, and their bits do not "
+     "merge."},
+    {"bitpos", bitpos, -3, readonly | on_data, one_key("RO access"),
+     Group::bitmap, "2.8.7", ReplyShape::integer, "key bit [start [end [BYTE|BIT]]]",
+     "The position of the first bit that is 0 or 1", "O(N) for the bytes of the value"},
+    {"getbit", get_bit, 3, readonly | fast | on_data, one_key("RO access"),
+     Group::bitmap, "2.2.0", ReplyShape::integer, "key offset",
+     "Whether a bit is set", "O(N) for the bytes of the value"},
+    {"setbit", set_bit, 4, write | denyoom | on_data, one_key("RW access update"),
+     Group::bitmap, "2.2.0", ReplyShape::integer, "key offset value",
+     "Sets or clears a bit, and returns its old value",
+     "O(1); O(N) for the bytes of a value that another command wrote",
+     "Concurrent bits merge. Before disk format 4 it writes the whole value."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // CLIENT: lists, configures and closes the connections of this node.
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <limits>
 #include <memory>
@@ -10,7 +9,6 @@
 
 #include "crdt/string.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/client_line.h"
 #include "server/resp/session/client_name.h"
 #include "server/resp/session/session.h"
@@ -301,7 +299,7 @@ void no_evict(Call& call) {
   call.reply.ok();
 }
 
-void no_touch(Call& call) {
+void client_no_touch(Call& call) {
   if (!is_word(call[2], "ON") && !is_word(call[2], "OFF")) {
     call.syntax_error();
     return;
@@ -418,25 +416,66 @@ std::string client_line(const Session& session, std::uint64_t now_us) {
   return line;
 }
 
-std::span<const Binding> client_commands() {
-  static constexpr std::array bindings{
-      Binding{"client|id", id},
-      Binding{"client|info", client_info},
-      Binding{"client|list", client_list},
-      Binding{"client|kill", kill},
-      Binding{"client|getname", getname},
-      Binding{"client|setname", setname},
-      Binding{"client|reply", reply},
-      Binding{"client|no-evict", no_evict},
-      Binding{"client|no-touch", no_touch},
-      Binding{"client|setinfo", setinfo},
-      Binding{"client|traceparent", traceparent},
-      Binding{"client|pause", pause},
-      Binding{"client|unpause", unpause},
-      Binding{"client|unblock", unblock},
-      Binding{"client|help", container_help},
+CommandRows client_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"client", nullptr, -2, no_flags, no_keys,
+     Group::connection, "2.4.0", ReplyShape::mixed, "subcommand ...",
+     "About connections", "that of the subcommand"},
+    {"client|getname", getname, 2, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "2.6.9", ReplyShape::bulk_or_nil, "",
+     "The name of this connection", "O(1)"},
+    {"client|help", container_help, 2, loading | stale | keeps_context, no_keys,
+     Group::connection, "5.0.0", ReplyShape::array, "",
+     "Help on CLIENT", "O(1)"},
+    {"client|id", id, 2, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "5.0.0", ReplyShape::integer, "",
+     "The id of this connection", "O(1)"},
+    {"client|info", client_info, 2, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.2.0", ReplyShape::text, "",
+     "Information about this connection", "O(1)"},
+    {"client|kill", kill, -3, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "2.4.0", ReplyShape::mixed,
+     "ip:port|[ID client-id] [TYPE normal|master|replica|pubsub] [USER username] [ADDR ip:port] "
+     "[LADDR ip:port] [SKIPME yes|no]",
+     "Closes connections", "O(N) for all connections"},
+    {"client|list", client_list, -2, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "2.4.0", ReplyShape::text,
+     "[TYPE normal|master|replica|pubsub] [ID client-id [client-id ...]]",
+     "Information about all connections", "O(N) for all connections"},
+    {"client|no-evict", no_evict, 3, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "7.0.0", ReplyShape::ok, "ON|OFF",
+     "Stored and shown, but without effect here", "O(1)"},
+    {"client|no-touch", client_no_touch, 3, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "7.2.0", ReplyShape::ok, "ON|OFF",
+     "The reads of this client do not protect keys from eviction", "O(1)"},
+    {"client|pause", pause, -3, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "2.9.50", ReplyShape::ok, "timeout [WRITE|ALL]",
+     "Pauses clients for some milliseconds", "O(1)"},
+    {"client|reply", reply, 3, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "3.2.0", ReplyShape::ok, "ON|OFF|SKIP",
+     "Switches replies to this connection on or off", "O(1)"},
+    {"client|setinfo", setinfo, 4, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "7.2.0", ReplyShape::ok, "LIB-NAME|LIB-VER value",
+     "Names the client library and its version", "O(1)"},
+    {"client|setname", setname, 3, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "2.6.9", ReplyShape::ok, "name",
+     "Names this connection", "O(1)"},
+    {"client|traceparent", traceparent, -3, noscript | loading | stale | keeps_context |
+     acl_connection, no_keys,
+     Group::starling, "0.2.0", ReplyShape::ok, "traceparent [baggage]",
+     "Sets the W3C trace context of the next command or transaction", "O(1)"},
+    {"client|unblock", unblock, -3, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "5.0.0", ReplyShape::integer, "client-id [TIMEOUT|ERROR]",
+     "Ends the wait of a blocked client, with a timeout or an error",
+     "O(log N) for the blocked clients"},
+    {"client|unpause", unpause, 2, admin | noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.2.0", ReplyShape::ok, "",
+     "Ends a pause", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

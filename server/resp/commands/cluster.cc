@@ -1,6 +1,5 @@
 // The commands by which clients for Redis Cluster find the shards and their nodes.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -11,7 +10,6 @@
 #include "server/replica/shards/shards.h"
 #include "server/resp/cluster_nodes.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/each_key.h"
 #include "wire/resp/key_slot.h"
@@ -232,29 +230,56 @@ void accept_asking(Call& call) { call.reply.ok(); }
 
 }  // namespace
 
-std::span<const Binding> cluster_commands() {
-  static constexpr std::array bindings{
-      Binding{"cluster|info", in_cluster<reply_cluster_info>},
-      Binding{"cluster|keyslot", in_cluster<reply_key_slot>},
-      Binding{"cluster|myid", in_cluster<reply_cluster_id>},
-      Binding{"cluster|myshardid", in_cluster<reply_shard_id>},
-      Binding{"cluster|nodes", with_settled_nodes<reply_nodes>},
-      Binding{"cluster|shards", with_settled_nodes<reply_shards>},
-      Binding{"cluster|slots", with_settled_nodes<reply_slots>},
-      Binding{"cluster|help", container_help},
-      Binding{"readonly", in_cluster<take_for_replica>},
-      Binding{"readwrite", in_cluster<take_for_master>},
-      Binding{"asking", in_cluster<accept_asking>},
+CommandRows cluster_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"cluster", nullptr, -2, no_flags, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::mixed, "subcommand ...",
+     "This cluster as clients for Redis Cluster see it (kvd --shard or --redis-cluster)",
+     "that of the subcommand"},
+    {"cluster|countkeysinslot", in_cluster<count_keys_in_slot>, 3, stale | on_data, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::integer, "slot",
+     "The number of keys in a hash slot", "O(N) for all keys of all databases"},
+    {"cluster|getkeysinslot", in_cluster<list_keys_in_slot>, 4, stale | on_data, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::array, "slot count",
+     "Keys in a hash slot", "O(N) for all keys of all databases"},
+    {"cluster|help", container_help, 2, loading | stale, no_keys,
+     Group::cluster, "5.0.0", ReplyShape::array, "",
+     "Help on CLUSTER", "O(1)"},
+    {"cluster|info", in_cluster<reply_cluster_info>, 2, stale, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::text, "",
+     "The state of the cluster", "O(1)"},
+    {"cluster|keyslot", in_cluster<reply_key_slot>, 3, stale, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::integer, "key",
+     "The hash slot of a key", "O(1)"},
+    {"cluster|myid", in_cluster<reply_cluster_id>, 2, stale, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::bulk, "",
+     "The id of this node", "O(1)"},
+    {"cluster|myshardid", in_cluster<reply_shard_id>, 2, loading | stale, no_keys,
+     Group::cluster, "7.2.0", ReplyShape::bulk, "",
+     "The id of this node's shard", "O(1)"},
+    {"cluster|nodes", with_settled_nodes<reply_nodes>, 2, stale, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::text, "",
+     "The nodes, one line each", "O(1)"},
+    {"cluster|shards", with_settled_nodes<reply_shards>, 2, stale, no_keys,
+     Group::cluster, "7.0.0", ReplyShape::array, "",
+     "The nodes and slots of each shard", "O(1)"},
+    {"cluster|slots", with_settled_nodes<reply_slots>, 2, stale, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::array, "",
+     "All slots and the nodes that serve them, the nearest first", "O(1)"},
+    {"asking", in_cluster<accept_asking>, 1, fast | acl_connection, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::ok, "",
+     "Accepted, but never needed: no reply is ASK", "O(1)"},
+    {"readonly", in_cluster<take_for_replica>, 1, loading | stale | fast | acl_connection, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::ok, "",
+     "Accepted from clients that take this node for a replica", "O(1)"},
+    {"readwrite", in_cluster<take_for_master>, 1, loading | stale | fast | acl_connection, no_keys,
+     Group::cluster, "3.0.0", ReplyShape::ok, "",
+     "Takes READONLY back", "O(1)"},
   };
-  return bindings;
-}
-
-std::span<const Binding> cluster_commands_on_data() {
-  static constexpr std::array bindings{
-      Binding{"cluster|countkeysinslot", in_cluster<count_keys_in_slot>},
-      Binding{"cluster|getkeysinslot", in_cluster<list_keys_in_slot>},
-  };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // COMMAND: describes the commands of the table. Clients read key positions and flags from it.
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <optional>
 #include <string>
@@ -9,50 +8,12 @@
 
 #include "crdt/string.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/server.h"
-#include "server/resp/table/command_categories.h"
 #include "server/resp/table/command_keys.h"
-#include "server/resp/table/command_notes.h"
-#include "server/resp/table/key_flags.h"
 #include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {
-
-// The commands of the table that have a function.
-std::vector<const CommandInfo*> existing(const Call& call) {
-  std::vector<const CommandInfo*> commands;
-  for (const CommandInfo& info : command_table()) {
-    if (call.server.registry().find(info.name) != nullptr) {
-      commands.push_back(&info);
-    }
-  }
-  return commands;
-}
-
-std::vector<const CommandInfo*> existing_subcommands(const Call& call, const CommandInfo& info) {
-  std::vector<const CommandInfo*> commands;
-  const Command* container = call.server.registry().find(info.name);
-  for (const CommandInfo& sub : info.subcommands) {
-    const std::string_view word = sub.name.substr(info.name.size() + 1);
-    if (container != nullptr &&
-        call.server.registry().find_subcommand(*container, word) != nullptr) {
-      commands.push_back(&sub);
-    }
-  }
-  return commands;
-}
-
-// Finds a command by its full name: "get", "config|get".
-const CommandInfo* info_by_name(const Call& call, std::string_view name) {
-  const std::size_t bar = name.find('|');
-  const Command* command = call.server.registry().find(name.substr(0, bar));
-  if (command != nullptr && bar != std::string_view::npos) {
-    command = call.server.registry().find_subcommand(*command, name.substr(bar + 1));
-  }
-  return command == nullptr ? nullptr : command->info;
-}
 
 // ---------------------------------------------------------------- INFO
 
@@ -168,41 +129,42 @@ void write_unknown_spec(ReplyWriter& reply, std::string_view flags) {
 // differently.
 void write_key_specs(ReplyWriter& reply, const CommandInfo& info) {
   const std::size_t count_place = key_count_place(info);
-  const KeyFlags flags = key_flags(info);
-  const std::int64_t begin = info.first_key;
-  if (names_stored_keys(info)) {
+  const KeySpec& keys = info.keys;
+  const std::int64_t begin = keys.first;
+  const auto from = static_cast<std::int64_t>(keys.search_from);
+  if (keys.search == KeySearch::store_option) {
     reply.set(3);
-    write_range_spec(reply, flags.first, begin, 0, 1);
-    write_option_spec(reply, flags.others, "STORE", -info.arity);
-    write_option_spec(reply, flags.others, "STOREDIST", -info.arity);
+    write_range_spec(reply, keys.flags, begin, 0, 1);
+    write_option_spec(reply, keys.other_flags, "STORE", from);
+    write_option_spec(reply, keys.other_flags, "STOREDIST", from);
     return;
   }
-  if (const std::size_t from = streams_word_from(info); from > 0) {
+  if (keys.search == KeySearch::streams) {
     reply.set(1);
-    write_option_spec(reply, flags.first, "STREAMS", static_cast<std::int64_t>(from), true);
+    write_option_spec(reply, keys.flags, "STREAMS", from, true);
     return;
   }
-  if (names_keys_by_patterns(info)) {
+  if (keys.search == KeySearch::sort_options) {
     reply.set(info.has(flag::write) ? 3 : 2);
-    write_range_spec(reply, flags.first, begin, 0, 1);
-    write_unknown_spec(reply, flags.first);
+    write_range_spec(reply, keys.flags, begin, 0, 1);
+    write_unknown_spec(reply, keys.flags);
     if (info.has(flag::write)) {
-      write_unknown_spec(reply, flags.others);
+      write_unknown_spec(reply, keys.other_flags);
     }
     return;
   }
-  const bool split = !flags.others.empty();
+  const bool split = !keys.other_flags.empty();
   reply.set((begin > 0 ? 1 : 0) + (split || count_place > 0 ? 1 : 0));
   if (begin > 0) {
-    const std::int64_t last = split ? 0 : info.last_key - (info.last_key < 0 ? 0 : begin);
-    write_range_spec(reply, flags.first, begin, last, split ? 1 : info.key_step);
+    const std::int64_t last = split ? 0 : keys.last - (keys.last < 0 ? 0 : begin);
+    write_range_spec(reply, keys.flags, begin, last, split ? 1 : keys.step);
   }
   if (count_place > 0) {
-    write_counted_spec(reply, split ? flags.others : flags.first, count_place,
+    write_counted_spec(reply, split ? keys.other_flags : keys.flags, count_place,
                        counted_key_step(info));
   } else if (split) {
-    const std::int64_t last = info.last_key < 0 ? info.last_key : info.last_key - begin - 1;
-    write_range_spec(reply, flags.others, begin + 1, last, info.key_step);
+    const std::int64_t last = keys.last < 0 ? keys.last : keys.last - begin - 1;
+    write_range_spec(reply, keys.other_flags, begin + 1, last, keys.step);
   }
 }
 
@@ -218,24 +180,22 @@ void write_info(const Call& call, const CommandInfo& info) {
     }
   }
   write_words(reply, flags);
-  reply.integer(info.first_key);
-  reply.integer(info.last_key);
-  reply.integer(info.key_step);
+  reply.integer(info.keys.first);
+  reply.integer(info.keys.last);
+  reply.integer(info.keys.step);
   write_words(reply, categories_of(info));
   reply.set(0);  // tips for proxies in front of several servers: there are none
   write_key_specs(reply, info);
-  const auto subcommands = existing_subcommands(call, info);
-  reply.array(subcommands.size());
-  for (const CommandInfo* sub : subcommands) {
-    write_info(call, *sub);
+  reply.array(info.subcommands.size());
+  for (const CommandInfo& sub : info.subcommands) {
+    write_info(call, sub);
   }
 }
 
 void command(Call& call) {
-  const auto all = existing(call);
-  call.reply.array(all.size());
-  for (const CommandInfo* info : all) {
-    write_info(call, *info);
+  call.reply.array(command_table().size());
+  for (const CommandInfo& info : command_table()) {
+    write_info(call, info);
   }
 }
 
@@ -246,7 +206,7 @@ void command_info(Call& call) {
   }
   call.reply.array(call.size() - 2);
   for (std::size_t i = 2; i < call.size(); ++i) {
-    const CommandInfo* info = info_by_name(call, call[i]);
+    const CommandInfo* info = find_by_full_name(call[i]);
     if (info == nullptr) {
       call.reply.nil();
     } else {
@@ -255,13 +215,13 @@ void command_info(Call& call) {
   }
 }
 
-void count(Call& call) { call.reply.integer(static_cast<std::int64_t>(existing(call).size())); }
+void count(Call& call) { call.reply.integer(std::ssize(command_table())); }
 
 // ---------------------------------------------------------------- DOCS
 
 void write_docs(const Call& call, const CommandInfo& info) {
   ReplyWriter& reply = call.reply;
-  const auto subcommands = existing_subcommands(call, info);
+  const auto subcommands = info.subcommands;
   reply.bulk(info.name);
   reply.map(subcommands.empty() ? 4 : 5);
   reply.bulk("summary");
@@ -271,12 +231,12 @@ void write_docs(const Call& call, const CommandInfo& info) {
   reply.bulk("group");
   reply.bulk(group_name(info.group));
   reply.bulk("complexity");
-  reply.bulk(notes_of(info).complexity);
+  reply.bulk(info.complexity);
   if (!subcommands.empty()) {
     reply.bulk("subcommands");
     reply.map(subcommands.size());
-    for (const CommandInfo* sub : subcommands) {
-      write_docs(call, *sub);
+    for (const CommandInfo& sub : subcommands) {
+      write_docs(call, sub);
     }
   }
 }
@@ -284,10 +244,12 @@ void write_docs(const Call& call, const CommandInfo& info) {
 void docs(Call& call) {
   std::vector<const CommandInfo*> wanted;
   if (call.size() == 2) {
-    wanted = existing(call);
+    for (const CommandInfo& info : command_table()) {
+      wanted.push_back(&info);
+    }
   }
   for (std::size_t i = 2; i < call.size(); ++i) {
-    if (const CommandInfo* info = info_by_name(call, call[i])) {
+    if (const CommandInfo* info = find_by_full_name(call[i])) {
       wanted.push_back(info);
     }
   }
@@ -344,11 +306,9 @@ void command_list(Call& call) {
       names.push_back(info.name);
     }
   };
-  for (const CommandInfo* info : existing(call)) {
-    add_if_wanted(*info);
-    for (const CommandInfo* sub : existing_subcommands(call, *info)) {
-      add_if_wanted(*sub);
-    }
+  for (const CommandInfo& info : command_table()) {
+    add_if_wanted(info);
+    std::ranges::for_each(info.subcommands, add_if_wanted);
   }
   call.reply.array(names.size());
   for (const std::string_view name : names) {
@@ -367,15 +327,11 @@ struct Request {
 std::optional<Request> request(const Call& call) {
   Request parsed;
   parsed.args = call.args.subspan(2);
-  const Command* command = call.server.registry().find(parsed.args[0]);
-  if (command != nullptr && !command->info->subcommands.empty() && parsed.args.size() > 1) {
-    command = call.server.registry().find_subcommand(*command, parsed.args[1]);
-  }
-  if (command == nullptr) {
+  parsed.info = command_of(parsed.args);
+  if (parsed.info == nullptr) {
     call.reply.error("ERR Invalid command specified");
     return std::nullopt;
   }
-  parsed.info = command->info;
   if (!takes_keys(*parsed.info)) {
     call.reply.error("ERR The command has no key arguments");
     return std::nullopt;
@@ -392,7 +348,7 @@ std::optional<Request> request(const Call& call) {
   parsed.keys = std::move(keys).value_or(std::vector<std::size_t>{});
   // Redis then searches in another way and lists the destination last.
   const std::size_t count_place = key_count_place(*parsed.info);
-  if (count_place > 0 && parsed.info->first_key > 0 && !parsed.keys.empty() &&
+  if (count_place > 0 && parsed.info->keys.first > 0 && !parsed.keys.empty() &&
       !parse_integer(parsed.args[count_place])) {
     std::ranges::rotate(parsed.keys, parsed.keys.begin() + 1);
   }
@@ -408,19 +364,14 @@ void getkeys(Call& call) {
   }
 }
 
-// SET is the only command whose key flags depend on its options. If the count of keys is a number
-// that only the search for keys accepts ("1 "), Redis lists no flags.
+// If the count of keys is a number that only the search for keys accepts ("1 "), Redis lists no
+// flags.
 std::string_view flags_of_key(const Request& request, std::size_t place) {
   const std::size_t count_place = key_count_place(*request.info);
   if (count_place > 0 && !parse_integer(request.args[count_place])) {
     return "";
   }
-  if (const auto flags = key_flags_by_options(*request.info, request.args)) {
-    return *flags;
-  }
-  const KeyFlags flags = key_flags(*request.info);
-  const bool is_first = std::cmp_equal(place, request.info->first_key);
-  return flags.others.empty() || is_first ? flags.first : flags.others;
+  return key_flags(*request.info, request.args, place);
 }
 
 void getkeysandflags(Call& call) {
@@ -436,18 +387,56 @@ void getkeysandflags(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> table_commands() {
-  static constexpr std::array bindings{
-      Binding{"command", command},
-      Binding{"command|count", count},
-      Binding{"command|docs", docs},
-      Binding{"command|getkeys", getkeys},
-      Binding{"command|getkeysandflags", getkeysandflags},
-      Binding{"command|help", container_help},
-      Binding{"command|info", command_info},
-      Binding{"command|list", command_list},
+void container_help(Call& call) {
+  const std::string_view container = call.info.name.substr(0, call.info.name.find('|'));
+  std::vector<std::string> lines{upper_case(container) +
+                                 " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"};
+  for (const CommandInfo& sub : find_command(container)->subcommands) {
+    std::string line = upper_case(sub.name.substr(container.size() + 1));
+    if (!sub.arguments.empty()) {
+      line.append(" ").append(sub.arguments);
+    }
+    lines.push_back(std::move(line));
+    lines.push_back("    " + std::string(sub.summary) + ".");
+  }
+  call.reply.array(lines.size());
+  for (const std::string& line : lines) {
+    call.reply.simple(line);
+  }
+}
+
+CommandRows table_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"command", command, -1, loading | stale | acl_connection, no_keys,
+     Group::server, "2.8.13", ReplyShape::mixed, "[subcommand ...]",
+     "The commands and their metadata", "O(N) for all commands"},
+    {"command|count", count, 2, loading | stale | acl_connection, no_keys,
+     Group::server, "2.8.13", ReplyShape::integer, "",
+     "The number of commands", "O(1)"},
+    {"command|docs", docs, -2, loading | stale | acl_connection, no_keys,
+     Group::server, "7.0.0", ReplyShape::map, "[command [command ...]]",
+     "Summaries of commands", "O(N) for the given commands"},
+    {"command|getkeys", getkeys, -4, loading | stale | acl_connection, no_keys,
+     Group::server, "2.8.13", ReplyShape::array, "command [argument ...]",
+     "The keys among the arguments of a command", "O(N) for the arguments"},
+    {"command|getkeysandflags", getkeysandflags, -4, loading | stale | acl_connection, no_keys,
+     Group::server, "7.0.0", ReplyShape::array, "command [argument ...]",
+     "The keys among the arguments of a command, and how it uses them", "O(N) for the arguments"},
+    {"command|help", container_help, 2, loading | stale | acl_connection, no_keys,
+     Group::server, "5.0.0", ReplyShape::array, "",
+     "Help on COMMAND", "O(1)"},
+    {"command|info", command_info, -2, loading | stale | acl_connection, no_keys,
+     Group::server, "2.8.13", ReplyShape::array, "[command [command ...]]",
+     "Arity, flags and key positions of commands", "O(N) for the given commands"},
+    {"command|list", command_list, -2, loading | stale | acl_connection, no_keys,
+     Group::server, "7.0.0", ReplyShape::set,
+     "[FILTERBY MODULE module|ACLCAT category|PATTERN pattern]",
+     "The names of commands", "O(N) for all commands"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // CONFIG and SLOWLOG.
 #include <algorithm>
-#include <array>
 #include <cctype>
 #include <optional>
 #include <string>
@@ -9,7 +8,6 @@
 #include "crdt/string.h"
 #include "server/resp/access/user_changes.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/server.h"
 #include "server/resp/settings.h"
 #include "wire/text/glob.h"
@@ -145,21 +143,53 @@ void slowlog_reset(Call& call) {
   call.reply.ok();
 }
 
+bool is_config_secret(Args args, std::size_t i) {
+  return i >= 3 && is_word(args[i - 1], "REQUIREPASS");
+}
+
 }  // namespace
 
-std::span<const Binding> config_commands() {
-  static constexpr std::array bindings{
-      Binding{"config|get", config_get},
-      Binding{"config|set", config_set},
-      Binding{"config|resetstat", config_resetstat},
-      Binding{"config|rewrite", config_rewrite},
-      Binding{"config|help", container_help},
-      Binding{"slowlog|get", slowlog_get},
-      Binding{"slowlog|len", slowlog_len},
-      Binding{"slowlog|reset", slowlog_reset},
-      Binding{"slowlog|help", container_help},
+CommandRows config_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"config", nullptr, -2, no_flags, no_keys,
+     Group::server, "2.0.0", ReplyShape::mixed, "subcommand ...",
+     "Settings", "that of the subcommand"},
+    {"config|get", config_get, -3, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.0.0", ReplyShape::map, "parameter [parameter ...]",
+     "The values of settings, by name or pattern", "O(N) for all settings"},
+    {"config|help", container_help, 2, loading | stale, no_keys,
+     Group::server, "5.0.0", ReplyShape::array, "",
+     "Help on CONFIG", "O(1)"},
+    {"config|resetstat", config_resetstat, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.0.0", ReplyShape::ok, "",
+     "Sets the counters of INFO to zero", "O(1)"},
+    {"config|rewrite", config_rewrite, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.8.0", ReplyShape::ok, "",
+     "Writes the settings that were changed to the configuration file",
+     "O(N) for the lines of the file"},
+    {"config|set", config_set, -4, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.0.0", ReplyShape::ok, "parameter value [parameter value ...]",
+     "Changes settings while the server runs", "O(1)", "", is_config_secret},
+    {"slowlog", nullptr, -2, no_flags, no_keys,
+     Group::server, "2.2.12", ReplyShape::mixed, "subcommand ...",
+     "Slow commands", "that of the subcommand"},
+    {"slowlog|get", slowlog_get, -2, admin | loading | stale, no_keys,
+     Group::server, "2.2.12", ReplyShape::array, "[count]",
+     "The latest slow commands", "O(N) for the stored commands"},
+    {"slowlog|help", container_help, 2, loading | stale, no_keys,
+     Group::server, "6.2.0", ReplyShape::array, "",
+     "Help on SLOWLOG", "O(1)"},
+    {"slowlog|len", slowlog_len, 2, admin | loading | stale, no_keys,
+     Group::server, "2.2.12", ReplyShape::integer, "",
+     "The number of stored slow commands", "O(1)"},
+    {"slowlog|reset", slowlog_reset, 2, admin | loading | stale, no_keys,
+     Group::server, "2.2.12", ReplyShape::ok, "",
+     "Deletes the stored slow commands", "O(N) for the stored commands"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,5 +1,4 @@
 // Commands that set up a connection: protocol, database, user.
-#include <array>
 #include <memory>
 #include <optional>
 #include <string>
@@ -174,15 +173,46 @@ void hello(Call& call) {
   describe_server(call);
 }
 
+bool is_auth_secret(Args /*args*/, std::size_t i) { return i > 0; }
+
+// The two words after AUTH.
+bool is_hello_secret(Args args, std::size_t i) {
+  return (i >= 1 && is_word(args[i - 1], "AUTH")) || (i >= 2 && is_word(args[i - 2], "AUTH"));
+}
+
 }  // namespace
 
-std::span<const Binding> connection_commands() {
-  static constexpr std::array bindings{
-      Binding{"ping", ping},   Binding{"echo", echo},     Binding{"quit", quit},
-      Binding{"reset", reset}, Binding{"select", select}, Binding{"auth", auth},
-      Binding{"hello", hello},
+CommandRows connection_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"ping", ping, -1, fast | repeatable | allow_subscribed, no_keys,
+     Group::connection, "1.0.0", ReplyShape::mixed, "[message]",
+     "Returns PONG, or the message", "O(1)"},
+    {"echo", echo, 2, loading | stale | fast | repeatable, no_keys,
+     Group::connection, "1.0.0", ReplyShape::bulk, "message",
+     "Returns the message", "O(1)"},
+    {"quit", quit, -1, noscript | loading | stale | fast | no_auth | allow_busy | allow_subscribed |
+     never_queued, no_keys,
+     Group::connection, "1.0.0", ReplyShape::ok, "",
+     "Closes the connection", "O(1)"},
+    {"reset", reset, 1, noscript | loading | stale | fast | no_auth | allow_busy |
+     allow_subscribed | never_queued, no_keys,
+     Group::connection, "6.2.0", ReplyShape::status, "",
+     "Resets the state of the connection", "O(N) for the subscriptions and the watched keys"},
+    {"auth", auth, -2, noscript | loading | stale | fast | no_auth | allow_busy, no_keys,
+     Group::connection, "1.0.0", ReplyShape::ok, "[username] password",
+     "Logs in", "O(1)", "", is_auth_secret},
+    {"hello", hello, -1, noscript | loading | stale | fast | no_auth | allow_busy, no_keys,
+     Group::connection, "6.0.0", ReplyShape::map,
+     "[protover [AUTH username password] [SETNAME clientname]]",
+     "Chooses the protocol and returns information about the server", "O(1)", "", is_hello_secret},
+    {"select", select, 2, loading | stale | fast | repeatable | selects_db, no_keys,
+     Group::connection, "1.0.0", ReplyShape::ok, "index",
+     "Chooses the database of this connection", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

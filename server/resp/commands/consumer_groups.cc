@@ -1,6 +1,5 @@
 // Consumer groups of streams (replica/objects/consumer_group.h): XGROUP, XACK, XPENDING.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -9,7 +8,6 @@
 
 #include "server/replica/objects/consumer_group.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/commands/named_group.h"
 #include "server/resp/session/take_or_wait.h"
 #include "server/resp/values/stream_ids.h"
@@ -291,18 +289,50 @@ void xpending(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> consumer_group_commands() {
-  static constexpr std::array bindings{
-      Binding{"xack", xack},
-      Binding{"xgroup|create", xgroup_create},
-      Binding{"xgroup|createconsumer", xgroup_createconsumer},
-      Binding{"xgroup|delconsumer", xgroup_delconsumer},
-      Binding{"xgroup|destroy", xgroup_destroy},
-      Binding{"xgroup|help", container_help},
-      Binding{"xgroup|setid", xgroup_setid},
-      Binding{"xpending", xpending},
+CommandRows consumer_group_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xack", xack, -4, write | fast | on_data, one_key("RW update"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key group id [id ...]",
+     "Removes entries from the pending ones of a group", "O(log N) for each ID",
+     "Removes the deliveries that this node has seen."},
+    {"xgroup", nullptr, -2, no_flags, no_keys,
+     Group::stream, "5.0.0", ReplyShape::mixed, "subcommand [argument ...]",
+     "Manages consumer groups", "that of the subcommand",
+     "A group stays if a consumer on another node reads it meanwhile."},
+    {"xgroup|create", xgroup_create, -5, write | denyoom | on_data, key_range(2, 2, 1, "RW insert"),
+     Group::stream, "5.0.0", ReplyShape::ok, "key group id|$ [MKSTREAM] [ENTRIESREAD entries_read]",
+     "Creates a consumer group, which reads the entries behind an ID", "O(1)",
+     "A group stays if a consumer on another node reads it meanwhile."},
+    {"xgroup|createconsumer", xgroup_createconsumer, 5, write | denyoom | on_data,
+     key_range(2, 2, 1, "RW insert"),
+     Group::stream, "6.2.0", ReplyShape::integer, "key group consumer",
+     "Creates a consumer in a group", "O(1)"},
+    {"xgroup|delconsumer", xgroup_delconsumer, 5, write | on_data, key_range(2, 2, 1, "RW delete"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key group consumer",
+     "Removes a consumer with its pending entries",
+     "O(C log N) for up to 256 pending entries of the consumer; else O(N) for those of the group",
+     "Removes the deliveries that this node has seen."},
+    {"xgroup|destroy", xgroup_destroy, 4, write | on_data, key_range(2, 2, 1, "RW delete"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key group",
+     "Removes a consumer group", "O(N) for the consumers and pending entries of the group",
+     "A group stays if a consumer on another node reads it meanwhile."},
+    {"xgroup|help", container_help, 2, loading | stale | on_data, no_keys,
+     Group::stream, "5.0.0", ReplyShape::text, "",
+     "Explains the subcommands", "O(1)"},
+    {"xgroup|setid", xgroup_setid, -5, write | on_data, key_range(2, 2, 1, "RW update"),
+     Group::stream, "5.0.0", ReplyShape::ok, "key group id|$ [ENTRIESREAD entries_read]",
+     "Sets the last delivered ID of a group", "O(1)", "The later change holds."},
+    {"xpending", xpending, -3, readonly | on_data, one_key("RO access"),
+     Group::stream, "5.0.0", ReplyShape::mixed,
+     "key group [[IDLE min-idle-time] start end count [consumer]]",
+     "The entries that were delivered and not acknowledged",
+     "O(C log N) for the consumers, or the entries that it scans; O(N) for the pending entries "
+     "until they have an index"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

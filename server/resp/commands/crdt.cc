@@ -1,6 +1,5 @@
 // Commands that exist only in a replicated store: why a key has its value, which writes lost a
 // conflict, and what a session has seen.
-#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -195,17 +194,45 @@ void status(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> crdt_commands() {
-  static constexpr std::array bindings{Binding{"session", session}, Binding{"crdt.status", status}};
-  return bindings;
-}
-std::span<const Binding> crdt_commands_on_data() {
-  static constexpr std::array bindings{
-      Binding{"crdt.conflicts", conflicts},  Binding{"crdt.explain", explain},
-      Binding{"crdt.horizon", horizon},      Binding{"crdt.lost", list_lost},
-      Binding{"crdt.promote", promote_lost}, Binding{"crdt.why", why},
+CommandRows crdt_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"crdt.explain", explain, 2, readonly | fast | on_data, one_key("RO access"),
+     Group::starling, "0.1.0", ReplyShape::mixed, "key",
+     "The stored values of a key with their dots, origins and times",
+     "O(N) for the cells of the value"},
+    {"crdt.why", why, -2, readonly | on_data, one_key("RO access"),
+     Group::starling, "0.1.0", ReplyShape::mixed, "key [path]",
+     "Explains the value of a key: its concurrent writes, and the one that won",
+     "O(N) for the cells of the value"},
+    {"crdt.horizon", horizon, 1, readonly | fast | on_data, no_keys,
+     Group::starling, "0.2.0", ReplyShape::mixed, "",
+     "A stream ID below which no new entry can appear any more", "O(N) for the members",
+     "Stays where it is until the partition heals."},
+    {"crdt.conflicts", conflicts, -1, readonly | on_data | reads_all_keys, no_keys,
+     Group::starling, "0.1.0", ReplyShape::mixed, "[COUNT count] [KEY key]",
+     "The latest writes that lost to a concurrent one", "O(N) for the returned conflicts"},
+    {"crdt.lost", list_lost, -2, readonly | on_data, one_key("RO access"),
+     Group::starling, "0.3.0", ReplyShape::mixed, "key [id]",
+     "The whole values of a key that lost a conflict and are still stored",
+     "O(N) for the cells of the value"},
+    {"crdt.promote", promote_lost, -2, write | denyoom | on_data, one_key("RW update"),
+     Group::starling, "0.3.0", ReplyShape::mixed, "key [id]",
+     "Makes a value that lost a conflict the winner", "O(N) for the cells of the value",
+     "Replaces only the values that this node has seen."},
+    {"crdt.status", status, 1, admin | noscript | loading | stale, no_keys,
+     Group::starling, "0.1.0", ReplyShape::mixed, "",
+     "The state of this node and its peers, as `kvctl status -o json` has it",
+     "O(N) for all members"},
+    {"session", session, -1, loading | stale | fast, no_keys,
+     Group::starling, "0.1.0", ReplyShape::mixed, "[token]",
+     "Returns a token of the writes that this connection has seen, or waits until the node has "
+     "those of another token", "O(1)",
+     "This node answers alone, from the writes that it has seen."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

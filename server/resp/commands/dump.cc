@@ -2,7 +2,6 @@
 #include "server/resp/values/dump.h"
 
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <limits>
 #include <map>
@@ -365,13 +364,27 @@ void restore(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> dump_commands() {
-  static constexpr std::array bindings{
-      Binding{"dump", dump},
-      Binding{"restore", restore},
-      Binding{"restore-asking", restore},
+CommandRows dump_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"dump", dump, 2, readonly | on_data, one_key("RO access"),
+     Group::generic, "2.6.0", ReplyShape::bulk_or_nil, "key",
+     "The value of a key as bytes for RESTORE", "O(N) for the elements of the value"},
+    {"restore", restore, -4, write | denyoom | on_data | acl_dangerous, one_key("OW update"),
+     Group::generic, "2.6.0", ReplyShape::ok,
+     "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+     "Creates a key from the reply of DUMP", "O(N) for the elements of the value",
+     "Writes each element; concurrent writes to the key merge with them."},
+    {"restore-asking", restore, -4, write | denyoom | asking | on_data | acl_dangerous |
+     acl_keyspace, one_key("OW update"),
+     Group::server, "3.0.0", ReplyShape::ok,
+     "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
+     "RESTORE, as MIGRATE of a Redis Cluster calls it", "O(N) for the elements of the value",
+     "As `RESTORE`."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

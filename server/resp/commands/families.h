@@ -1,4 +1,4 @@
-// The functions of all commands, one file per family.
+// The rows of the command table. Each file of this folder ends with the rows of its handlers.
 #pragma once
 
 #include <span>
@@ -7,56 +7,102 @@
 
 namespace starling::resp {
 
-// Commands on data. They run within a transaction.
-[[nodiscard]] std::span<const Binding> string_commands();
-[[nodiscard]] std::span<const Binding> lcs_commands();
-[[nodiscard]] std::span<const Binding> key_commands();
-[[nodiscard]] std::span<const Binding> key_copy_commands();
-[[nodiscard]] std::span<const Binding> key_inspection_commands();
-[[nodiscard]] std::span<const Binding> hash_commands();
-[[nodiscard]] std::span<const Binding> hash_deadline_commands();
-[[nodiscard]] std::span<const Binding> set_commands();
-[[nodiscard]] std::span<const Binding> remove_wins_commands();
-[[nodiscard]] std::span<const Binding> bitmap_commands();
-[[nodiscard]] std::span<const Binding> hyperloglog_commands();
-[[nodiscard]] std::span<const Binding> geo_commands();
-[[nodiscard]] std::span<const Binding> dump_commands();
-[[nodiscard]] std::span<const Binding> sort_commands();
-[[nodiscard]] std::span<const Binding> list_commands();
-[[nodiscard]] std::span<const Binding> stream_commands();
-[[nodiscard]] std::span<const Binding> consumer_group_commands();
-[[nodiscard]] std::span<const Binding> group_reading_commands();
-[[nodiscard]] std::span<const Binding> group_claim_commands();
-[[nodiscard]] std::span<const Binding> group_delete_commands();
-[[nodiscard]] std::span<const Binding> group_info_commands();
-[[nodiscard]] std::span<const Binding> json_read_commands();
-[[nodiscard]] std::span<const Binding> json_write_commands();
-[[nodiscard]] std::span<const Binding> sorted_set_commands();
-[[nodiscard]] std::span<const Binding> sorted_set_range_commands();
-[[nodiscard]] std::span<const Binding> sorted_set_algebra_commands();
-[[nodiscard]] std::span<const Binding> server_commands_on_data();
-[[nodiscard]] std::span<const Binding> cluster_commands_on_data();
-[[nodiscard]] std::span<const Binding> crdt_commands_on_data();
-[[nodiscard]] std::span<const Binding> scripting_commands_on_data();
+using CommandRows = std::span<const CommandInfo>;
 
-// Commands on the connection or the node. They run without a transaction.
-[[nodiscard]] std::span<const Binding> transaction_commands();
-[[nodiscard]] std::span<const Binding> connection_commands();
-[[nodiscard]] std::span<const Binding> user_commands();  // ACL
-[[nodiscard]] std::span<const Binding> client_commands();
-[[nodiscard]] std::span<const Binding> tracking_commands();  // CLIENT TRACKING and its relatives
-[[nodiscard]] std::span<const Binding> table_commands();     // COMMAND
-[[nodiscard]] std::span<const Binding> pubsub_commands();
-[[nodiscard]] std::span<const Binding> server_commands();
-[[nodiscard]] std::span<const Binding> info_commands();
-[[nodiscard]] std::span<const Binding> config_commands();  // SLOWLOG too
-[[nodiscard]] std::span<const Binding> latency_commands();
-[[nodiscard]] std::span<const Binding> scripting_commands();
-[[nodiscard]] std::span<const Binding> cluster_commands();
-[[nodiscard]] std::span<const Binding> sentinel_commands();
-[[nodiscard]] std::span<const Binding> refused_commands();
-[[nodiscard]] std::span<const Binding> feed_commands();
-[[nodiscard]] std::span<const Binding> crdt_commands();
-[[nodiscard]] std::span<const Binding> service_commands();
+[[nodiscard]] CommandRows string_commands();
+[[nodiscard]] CommandRows lcs_commands();
+[[nodiscard]] CommandRows key_commands();
+[[nodiscard]] CommandRows key_copy_commands();
+[[nodiscard]] CommandRows dump_commands();
+[[nodiscard]] CommandRows sort_commands();
+[[nodiscard]] CommandRows key_inspection_commands();
+[[nodiscard]] CommandRows refused_commands();
+[[nodiscard]] CommandRows hash_commands();
+[[nodiscard]] CommandRows hash_deadline_commands();
+[[nodiscard]] CommandRows set_commands();
+[[nodiscard]] CommandRows list_commands();
+[[nodiscard]] CommandRows sorted_set_commands();
+[[nodiscard]] CommandRows sorted_set_range_commands();
+[[nodiscard]] CommandRows sorted_set_algebra_commands();
+[[nodiscard]] CommandRows bitmap_commands();
+[[nodiscard]] CommandRows hyperloglog_commands();
+[[nodiscard]] CommandRows geo_commands();
+[[nodiscard]] CommandRows consumer_group_commands();
+[[nodiscard]] CommandRows group_delete_commands();
+[[nodiscard]] CommandRows stream_commands();
+[[nodiscard]] CommandRows group_claim_commands();
+[[nodiscard]] CommandRows group_reading_commands();
+[[nodiscard]] CommandRows json_write_commands();
+[[nodiscard]] CommandRows json_read_commands();
+[[nodiscard]] CommandRows transaction_commands();
+[[nodiscard]] CommandRows pubsub_commands();
+[[nodiscard]] CommandRows connection_commands();
+[[nodiscard]] CommandRows client_commands();
+[[nodiscard]] CommandRows config_commands();
+[[nodiscard]] CommandRows table_commands();
+[[nodiscard]] CommandRows info_commands();
+[[nodiscard]] CommandRows server_commands();
+[[nodiscard]] CommandRows latency_commands();
+[[nodiscard]] CommandRows scripting_commands();
+[[nodiscard]] CommandRows cluster_commands();
+[[nodiscard]] CommandRows user_commands();
+[[nodiscard]] CommandRows crdt_commands();
+[[nodiscard]] CommandRows feed_commands();
+[[nodiscard]] CommandRows service_commands();
+[[nodiscard]] CommandRows remove_wins_commands();
+[[nodiscard]] CommandRows sentinel_commands();
+[[nodiscard]] CommandRows group_info_commands();
+[[nodiscard]] CommandRows tracking_commands();
+
+// In the order in which COMMAND and the rules of ACL LIST name them.
+inline constexpr CommandRows (*command_families[])() = {
+    string_commands,
+    lcs_commands,
+    key_commands,
+    key_copy_commands,
+    dump_commands,
+    sort_commands,
+    key_inspection_commands,
+    refused_commands,
+    hash_commands,
+    hash_deadline_commands,
+    set_commands,
+    list_commands,
+    sorted_set_commands,
+    sorted_set_range_commands,
+    sorted_set_algebra_commands,
+    bitmap_commands,
+    hyperloglog_commands,
+    geo_commands,
+    consumer_group_commands,
+    group_delete_commands,
+    stream_commands,
+    group_claim_commands,
+    group_reading_commands,
+    json_write_commands,
+    json_read_commands,
+    transaction_commands,
+    pubsub_commands,
+    connection_commands,
+    client_commands,
+    config_commands,
+    table_commands,
+    info_commands,
+    server_commands,
+    latency_commands,
+    scripting_commands,
+    cluster_commands,
+    user_commands,
+    crdt_commands,
+    feed_commands,
+    service_commands,
+    remove_wins_commands,
+    sentinel_commands,
+    group_info_commands,
+    tracking_commands,
+};
+
+// The handler of every "container|help": the syntax and the summary of each subcommand.
+void container_help(Call& call);
 
 }  // namespace starling::resp

@@ -2,7 +2,6 @@
 #include "server/replica/feed.h"
 
 #include <algorithm>
-#include <array>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -265,9 +264,20 @@ void follow_changes(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> feed_commands() {
-  static constexpr std::array bindings{Binding{"crdt.changes", follow_changes}};
-  return bindings;
+CommandRows feed_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"crdt.changes", follow_changes, -2, readonly | noscript | blocking | no_multi | on_data,
+     no_keys,
+     Group::starling, "0.3.0", ReplyShape::mixed,
+     "<NOW | ALL | cursor> [PREFIX prefix] [COUNT count] [BLOCK milliseconds] [DETAIL TTL|EVICTION]",
+     "The keys that have changed since a cursor, with their present values; any node takes the "
+     "cursor", "O(N) for the changes of all keys since the cursor",
+     "Shows the writes of the other side when the partition heals."},
+  };
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -429,20 +429,64 @@ void georadiusbymember(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> geo_commands() {
-  static constexpr std::array bindings{
-      Binding{"geoadd", geoadd},
-      Binding{"geodist", geodist},
-      Binding{"geohash", geohash_},
-      Binding{"geopos", geopos},
-      Binding{"geosearch", geosearch},
-      Binding{"geosearchstore", geosearchstore},
-      Binding{"georadius", georadius},
-      Binding{"georadius_ro", georadius},
-      Binding{"georadiusbymember", georadiusbymember},
-      Binding{"georadiusbymember_ro", georadiusbymember},
+CommandRows geo_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"geoadd", geoadd, -5, write | denyoom | on_data, one_key("RW update"),
+     Group::geo, "3.2.0", ReplyShape::integer,
+     "key [NX|XX] [CH] longitude latitude member [longitude latitude member ...]",
+     "Adds members with positions on earth, or moves them", "O(N log M) for the given members",
+     "The later position of a member is read."},
+    {"geodist", geodist, -4, readonly | on_data, one_key("RO access"),
+     Group::geo, "3.2.0", ReplyShape::bulk_or_nil, "key member1 member2 [M|KM|FT|MI]",
+     "The distance between two members", "O(1)"},
+    {"geohash", geohash_, -2, readonly | on_data, one_key("RO access"),
+     Group::geo, "3.2.0", ReplyShape::array, "key [member [member ...]]",
+     "The positions of members as geohashes", "O(N) for the given members"},
+    {"geopos", geopos, -2, readonly | on_data, one_key("RO access"),
+     Group::geo, "3.2.0", ReplyShape::array, "key [member [member ...]]",
+     "The longitudes and latitudes of members", "O(N) for the given members"},
+    {"georadius", georadius, -6, write | denyoom | movablekeys | on_data,
+     one_key("RO access").and_keys(KeySearch::store_option, 6, "OW update"),
+     Group::geo, "3.2.0", ReplyShape::mixed,
+     "key longitude latitude radius unit [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] "
+     "[ASC|DESC] [STORE key|STOREDIST key]",
+     "The members within a circle; GEOSEARCH does more",
+     "O(log M + N) for the members in the surrounding cells"},
+    {"georadius_ro", georadius, -6, readonly | on_data, one_key("RO access"),
+     Group::geo, "3.2.10", ReplyShape::array,
+     "key longitude latitude radius unit [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] "
+     "[ASC|DESC]",
+     "GEORADIUS without STORE", "O(log M + N) for the members in the surrounding cells"},
+    {"georadiusbymember", georadiusbymember, -5, write | denyoom | movablekeys | on_data,
+     one_key("RO access").and_keys(KeySearch::store_option, 5, "OW update"),
+     Group::geo, "3.2.0", ReplyShape::mixed,
+     "key member radius unit [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC] "
+     "[STORE key|STOREDIST key]",
+     "The members within a circle around one of them",
+     "O(log M + N) for the members in the surrounding cells"},
+    {"georadiusbymember_ro", georadiusbymember, -5, readonly | on_data, one_key("RO access"),
+     Group::geo, "3.2.10", ReplyShape::array,
+     "key member radius unit [WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC|DESC]",
+     "GEORADIUSBYMEMBER without STORE", "O(log M + N) for the members in the surrounding cells"},
+    {"geosearch", geosearch, -7, readonly | on_data, one_key("RO access"),
+     Group::geo, "6.2.0", ReplyShape::array,
+     "key (FROMMEMBER member|FROMLONLAT longitude latitude) (BYRADIUS radius unit|BYBOX width "
+     "height unit) [ASC|DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+     "The members within a circle or a box",
+     "O(log M + N) for the members in the surrounding cells"},
+    {"geosearchstore", geosearchstore, -8, write | denyoom | on_data,
+     key_range(1, 2, 1, "OW update", "RO access"),
+     Group::geo, "6.2.0", ReplyShape::integer,
+     "destination source (FROMMEMBER member|FROMLONLAT longitude latitude) (BYRADIUS radius "
+     "unit|BYBOX width height unit) [ASC|DESC] [COUNT count [ANY]] [STOREDIST]",
+     "Stores the result of GEOSEARCH", "O(log M + N) for the members in the surrounding cells",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // A consumer takes over entries that another one has not acknowledged: XCLAIM, XAUTOCLAIM.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -249,12 +248,25 @@ void xautoclaim(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> group_claim_commands() {
-  static constexpr std::array bindings{
-      Binding{"xautoclaim", xautoclaim},
-      Binding{"xclaim", xclaim},
+CommandRows group_claim_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xautoclaim", xautoclaim, -6, write | fast | on_data | replies_late, one_key("RW delete"),
+     Group::stream, "6.2.0", ReplyShape::mixed,
+     "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+     "Gives the pending entries that are idle for long to a consumer",
+     "O(C) for the entries that it scans",
+     "The later claim holds; nodes that were partitioned may both give out an entry."},
+    {"xclaim", xclaim, -6, write | fast | on_data | replies_late, one_key("RW update"),
+     Group::stream, "5.0.0", ReplyShape::mixed,
+     "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] "
+     "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID id]",
+     "Gives pending entries to a consumer", "O(log N) for each ID",
+     "The later claim holds; nodes that were partitioned may both give out an entry."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

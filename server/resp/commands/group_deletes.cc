@@ -1,6 +1,5 @@
 // Removes entries of a stream with regard to its consumer groups: XDELEX, XACKDEL.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -129,14 +128,29 @@ void remove_entries(Call& call, bool acknowledges) {
   }
 }
 
+void xackdel(Call& call) { remove_entries(call, true); }
+void xdelex(Call& call) { remove_entries(call, false); }
+
 }  // namespace
 
-std::span<const Binding> group_delete_commands() {
-  static constexpr std::array bindings{
-      Binding{"xackdel", [](Call& call) { remove_entries(call, true); }},
-      Binding{"xdelex", [](Call& call) { remove_entries(call, false); }},
+CommandRows group_delete_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xackdel", xackdel, -6, write | fast | on_data, one_key("RW update delete"),
+     Group::stream, "8.2.0", ReplyShape::array,
+     "key group [KEEPREF|DELREF|ACKED] IDS numids id [id ...]",
+     "Acknowledges pending entries, and removes them from the stream",
+     "O(G log N) for each ID and the groups of the stream",
+     "Removes the entries and deliveries that this node has seen."},
+    {"xdelex", xdelex, -5, write | fast | on_data, one_key("RW delete"),
+     Group::stream, "8.2.0", ReplyShape::array, "key [KEEPREF|DELREF|ACKED] IDS numids id [id ...]",
+     "Removes entries by their IDs, with regard to the consumer groups",
+     "O(G log N) for each ID and the groups of the stream",
+     "Removes the entries and deliveries that this node has seen."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,7 +1,6 @@
 #include "server/resp/commands/group_info.h"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -163,12 +162,21 @@ void reply_groups_in_full(Call& call, Object& object, std::uint64_t count) {
   }
 }
 
-std::span<const Binding> group_info_commands() {
-  static constexpr std::array bindings{
-      Binding{"xinfo|consumers", xinfo_consumers},
-      Binding{"xinfo|groups", xinfo_groups},
+CommandRows group_info_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xinfo|consumers", xinfo_consumers, 4, readonly | on_data, key_range(2, 2, 1, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::array, "key group",
+     "The consumers of a group",
+     "O(C) for the consumers; O(N) for the pending entries until they have an index"},
+    {"xinfo|groups", xinfo_groups, 3, readonly | on_data, key_range(2, 2, 1, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::array, "key",
+     "The consumer groups of a stream",
+     "O(C) for the consumers; O(N) for the pending entries until they have an index"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

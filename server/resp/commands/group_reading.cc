@@ -1,5 +1,4 @@
 // Consumers read the entries of their group: XREADGROUP.
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -189,7 +188,7 @@ void try_or_wait(Call& call, const StreamReadOptions& options) {
 }
 
 void xreadgroup(Call& call) {
-  const auto options = stream_read_options(call);
+  const auto options = stream_read_options(call, /*in_group=*/true);
   if (!options || !call.elements_fit(options->consumer, call.size())) {
     return;
   }
@@ -242,11 +241,22 @@ void xreadgroup(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> group_reading_commands() {
-  static constexpr std::array bindings{
-      Binding{"xreadgroup", xreadgroup},
+CommandRows group_reading_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xreadgroup", xreadgroup, -7, write | blocking | movablekeys | on_data | replies_late,
+     found_keys(KeySearch::streams, 4, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::mixed,
+     "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id "
+     "[id ...]",
+     "The next entries of a consumer group, or those that a consumer has not acknowledged",
+     "O(C log N) for the returned entries; with an ID, like XPENDING",
+     "Every entry is delivered, also one that arrives late. Nodes that were partitioned may both "
+     "deliver it."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

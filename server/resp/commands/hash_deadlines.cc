@@ -1,7 +1,6 @@
 // Deadlines of the fields of a hash: HEXPIRE and its relatives, HGETEX, HSETEX, HGETDEL. Replies
 // and errors are those of Redis 7.4 and 8.0.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <limits>
 #include <optional>
@@ -345,22 +344,65 @@ void hsetex(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> hash_deadline_commands() {
-  static constexpr std::array bindings{
-      Binding{"hexpire", hexpire},
-      Binding{"hpexpire", hpexpire},
-      Binding{"hexpireat", hexpireat},
-      Binding{"hpexpireat", hpexpireat},
-      Binding{"httl", httl},
-      Binding{"hpttl", hpttl},
-      Binding{"hexpiretime", hexpiretime},
-      Binding{"hpexpiretime", hpexpiretime},
-      Binding{"hpersist", hpersist},
-      Binding{"hgetdel", hgetdel},
-      Binding{"hgetex", hgetex},
-      Binding{"hsetex", hsetex},
+CommandRows hash_deadline_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"hexpire", hexpire, -6, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "7.4.0", ReplyShape::array,
+     "key seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]",
+     "Sets the seconds that fields have left", "O(N) for the given fields",
+     "The later expiry holds."},
+    {"hpexpire", hpexpire, -6, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "7.4.0", ReplyShape::array,
+     "key milliseconds [NX|XX|GT|LT] FIELDS numfields field [field ...]",
+     "Sets the milliseconds that fields have left", "O(N) for the given fields",
+     "The later expiry holds."},
+    {"hexpireat", hexpireat, -6, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "7.4.0", ReplyShape::array,
+     "key unix-time-seconds [NX|XX|GT|LT] FIELDS numfields field [field ...]",
+     "Sets the time at which fields end, in Unix seconds", "O(N) for the given fields",
+     "The later expiry holds."},
+    {"hpexpireat", hpexpireat, -6, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "7.4.0", ReplyShape::array,
+     "key unix-time-milliseconds [NX|XX|GT|LT] FIELDS numfields field [field ...]",
+     "Sets the time at which fields end, in Unix milliseconds", "O(N) for the given fields",
+     "The later expiry holds."},
+    {"httl", httl, -5, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "7.4.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "The seconds that fields have left", "O(N) for the given fields"},
+    {"hpttl", hpttl, -5, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "7.4.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "The milliseconds that fields have left", "O(N) for the given fields"},
+    {"hexpiretime", hexpiretime, -5, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "7.4.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "The time at which fields end, in Unix seconds", "O(N) for the given fields"},
+    {"hpexpiretime", hpexpiretime, -5, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "7.4.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "The time at which fields end, in Unix milliseconds", "O(N) for the given fields"},
+    {"hpersist", hpersist, -5, write | fast | on_data, one_key("RW update"),
+     Group::hash, "7.4.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "Lets fields stay for ever", "O(N) for the given fields", "Wins over a concurrent HEXPIRE."},
+    {"hgetdel", hgetdel, -5, write | fast | on_data | replies_late, one_key("RW access delete"),
+     Group::hash, "8.0.0", ReplyShape::array, "key FIELDS numfields field [field ...]",
+     "Returns fields and deletes them", "O(N) for the given fields",
+     "Both sides may return the values. They are gone afterwards, unless a write had not seen "
+     "the delete."},
+    {"hgetex", hgetex, -5, write | fast | on_data | replies_late, one_key("RW access update"),
+     Group::hash, "8.0.0", ReplyShape::array,
+     "key [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT "
+     "unix-time-milliseconds|PERSIST] FIELDS numfields field [field ...]",
+     "Returns fields and sets when they end", "O(N) for the given fields",
+     "The later expiry holds."},
+    {"hsetex", hsetex, -6, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "8.0.0", ReplyShape::integer,
+     "key [FNX|FXX] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT "
+     "unix-time-milliseconds|KEEPTTL] FIELDS numfields field value [field value ...]",
+     "Sets fields together with the time when they end", "O(N) for the given fields",
+     "Fields of both sides are kept; of one field the later value is read."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,5 +1,4 @@
 // Hashes. Each field is a register and its increments, and merges separately.
-#include <array>
 #include <cmath>
 #include <optional>
 #include <string>
@@ -249,26 +248,69 @@ void hincrbyfloat(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> hash_commands() {
-  static constexpr std::array bindings{
-      Binding{"hset", hset},
-      Binding{"hsetnx", hsetnx},
-      Binding{"hmset", hmset},
-      Binding{"hget", hget},
-      Binding{"hmget", hmget},
-      Binding{"hgetall", hgetall},
-      Binding{"hdel", hdel},
-      Binding{"hexists", hexists},
-      Binding{"hlen", hlen},
-      Binding{"hstrlen", hstrlen},
-      Binding{"hkeys", hkeys},
-      Binding{"hvals", hvals},
-      Binding{"hincrby", hincrby},
-      Binding{"hincrbyfloat", hincrbyfloat},
-      Binding{"hrandfield", hrandfield},
-      Binding{"hscan", hscan},
+CommandRows hash_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"hdel", hdel, -3, write | fast | on_data, one_key("RW delete"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key field [field ...]",
+     "Deletes fields, and the key with its last field", "O(N) for the given fields",
+     "Deletes the values that this node has seen; a concurrent write survives."},
+    {"hexists", hexists, 3, readonly | fast | on_data, one_key("RO"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key field",
+     "Whether a hash has a field", "O(1)"},
+    {"hget", hget, 3, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "2.0.0", ReplyShape::bulk_or_nil, "key field",
+     "The value of one field", "O(1)"},
+    {"hgetall", hgetall, 2, readonly | on_data, one_key("RO access"),
+     Group::hash, "2.0.0", ReplyShape::map, "key",
+     "All fields with their values", "O(N) for the elements of the value"},
+    {"hincrby", hincrby, 4, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key field increment",
+     "Adds an integer to a field", "O(1)",
+     "Increments of both sides add up. If the field is deleted meanwhile, the increments that "
+     "the delete had not seen survive."},
+    {"hincrbyfloat", hincrbyfloat, 4, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::hash, "2.6.0", ReplyShape::number, "key field increment",
+     "Adds a decimal number to a field", "O(1)",
+     "Increments of both sides add up. If the field is deleted meanwhile, the increments that "
+     "the delete had not seen survive."},
+    {"hkeys", hkeys, 2, readonly | on_data, one_key("RO access"),
+     Group::hash, "2.0.0", ReplyShape::set, "key",
+     "The names of all fields", "O(N) for the elements of the value"},
+    {"hlen", hlen, 2, readonly | fast | on_data, one_key("RO"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key",
+     "The number of fields of a hash", "O(1)", "Counts the writes that this node has seen."},
+    {"hmget", hmget, -3, readonly | fast | on_data, one_key("RO access"),
+     Group::hash, "2.0.0", ReplyShape::array, "key field [field ...]",
+     "The values of several fields", "O(N) for the given fields"},
+    {"hmset", hmset, -4, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "2.0.0", ReplyShape::ok, "key field value [field value ...]",
+     "Sets fields; HSET also returns the number of new ones", "O(N) for the given fields",
+     "Fields of both sides are kept; of one field the later value is read."},
+    {"hrandfield", hrandfield, -2, readonly | on_data, one_key("RO access"),
+     Group::hash, "6.2.0", ReplyShape::random, "key [count [WITHVALUES]]",
+     "Random fields of a hash", "O(C) for the returned fields"},
+    {"hscan", hscan, -3, readonly | on_data, one_key("RO access"),
+     Group::hash, "2.8.0", ReplyShape::scan, "key cursor [MATCH pattern] [COUNT count] [NOVALUES]",
+     "The fields of a hash with their values, in portions", "O(COUNT)"},
+    {"hset", hset, -4, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key field value [field value ...]",
+     "Sets fields and returns the number of new ones", "O(N) for the given fields",
+     "Fields of both sides are kept; of one field the later value is read."},
+    {"hsetnx", hsetnx, 4, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::hash, "2.0.0", ReplyShape::integer, "key field value",
+     "Sets a field that does not exist", "O(1)",
+     "Both sides may report that the field did not exist; the later value is read."},
+    {"hstrlen", hstrlen, 3, readonly | fast | on_data, one_key("RO"),
+     Group::hash, "3.2.0", ReplyShape::integer, "key field",
+     "The number of bytes in the value of a field", "O(1)"},
+    {"hvals", hvals, 2, readonly | on_data, one_key("RO access"),
+     Group::hash, "2.0.0", ReplyShape::set, "key",
+     "The values of all fields", "O(N) for the elements of the value"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

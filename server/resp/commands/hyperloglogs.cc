@@ -1,5 +1,4 @@
 // HyperLogLogs: estimate the number of different elements in at most 12 KiB.
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -127,14 +126,30 @@ void pfdebug(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> hyperloglog_commands() {
-  static constexpr std::array bindings{
-      Binding{"pfadd", pfadd},
-      Binding{"pfcount", pfcount},
-      Binding{"pfmerge", pfmerge},
-      Binding{"pfdebug", pfdebug},
+CommandRows hyperloglog_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"pfadd", pfadd, -2, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::hyperloglog, "2.8.9", ReplyShape::integer, "key [element [element ...]]",
+     "Adds elements, and returns whether the estimate may have changed",
+     "O(N) for the given elements, and for the bytes of a small HyperLogLog",
+     "The elements of both sides count, each once."},
+    {"pfcount", pfcount, -2, readonly | on_data | may_replicate, key_range(1, -1, 1, "RW access"),
+     Group::hyperloglog, "2.8.9", ReplyShape::integer, "key [key ...]",
+     "The estimated number of different elements in all these keys together",
+     "O(1) for one key that has not changed; otherwise O(N) for the keys, with a large constant"},
+    {"pfdebug", pfdebug, 3, write | denyoom | admin | on_data, key_range(2, 2, 1, "RW access"),
+     Group::hyperloglog, "2.8.9", ReplyShape::array, "subcommand key",
+     "GETREG shows the registers; the rest is refused here", "O(1), with a large constant"},
+    {"pfmerge", pfmerge, -2, write | denyoom | on_data,
+     key_range(1, -1, 1, "RW access insert", "RO access"),
+     Group::hyperloglog, "2.8.9", ReplyShape::ok, "destkey [sourcekey [sourcekey ...]]",
+     "Merges HyperLogLogs into the first one", "O(N) for the given keys, with a large constant",
+     "The elements of both sides count, each once."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -470,9 +470,16 @@ void info(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> info_commands() {
-  static constexpr std::array bindings{Binding{"info", info}};
-  return bindings;
+CommandRows info_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"info", info, -1, loading | stale | acl_dangerous, no_keys,
+     Group::server, "1.0.0", ReplyShape::text, "[section [section ...]]",
+     "Information and statistics of the server", "O(1)"},
+  };
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // The commands that read JSON documents.
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <optional>
 #include <set>
@@ -9,7 +8,6 @@
 #include <vector>
 
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/values/json_arguments.h"
 
 namespace starling::resp {
@@ -424,21 +422,60 @@ void json_debug_memory(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> json_read_commands() {
-  static constexpr std::array bindings{
-      Binding{"json.get", json_get},
-      Binding{"json.mget", json_mget},
-      Binding{"json.strlen", json_strlen},
-      Binding{"json.arrlen", json_arrlen},
-      Binding{"json.objlen", json_objlen},
-      Binding{"json.objkeys", json_objkeys},
-      Binding{"json.arrindex", json_arrindex},
-      Binding{"json.type", json_type},
-      Binding{"json.resp", json_resp},
-      Binding{"json.debug|memory", json_debug_memory},
-      Binding{"json.debug|help", container_help},
+CommandRows json_read_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"json.get", json_get, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed,
+     "key [INDENT indent] [NEWLINE newline] [SPACE space] [path [path ...]]",
+     "The values at these paths as JSON text",
+     "O(N) for the values that the path passes and the returned ones"},
+    {"json.mget", json_mget, -3, readonly | on_data, key_range(1, -2, 1, "RO access"),
+     Group::json, "8.0.0", ReplyShape::array, "key [key ...] path",
+     "The values at one path in several documents",
+     "O(N) for the values that the path passes and the returned ones"},
+    {"json.type", json_type, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The types of the values at a path", "O(N) for the values that the path passes"},
+    {"json.strlen", json_strlen, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The lengths of the strings at a path, in bytes",
+     "O(N) for the values that the path passes and the length of the string"},
+    {"json.objkeys", json_objkeys, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The member names of the objects at a path",
+     "O(N) for the values that the path passes and the members"},
+    {"json.objlen", json_objlen, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The numbers of members of the objects at a path",
+     "O(N) for the values that the path passes and the members"},
+    {"json.arrindex", json_arrindex, -4, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value [start [stop]]",
+     "The first index of a value in the arrays at a path",
+     "O(N) for the values that the path passes and the elements"},
+    {"json.arrlen", json_arrlen, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The lengths of the arrays at a path",
+     "O(N) for the values that the path passes and the elements"},
+    {"json.resp", json_resp, -2, readonly | on_data, one_key("RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The values at a path as nested arrays of the protocol",
+     "O(N) for the values that the path passes and the returned ones"},
+    {"json.debug", nullptr, -2, no_flags, no_keys,
+     Group::json, "8.0.0", ReplyShape::mixed, "subcommand [argument ...]",
+     "Looks at how a document is stored", "that of the subcommand"},
+    {"json.debug|help", container_help, 2, loading | stale | on_data, no_keys,
+     Group::json, "8.0.0", ReplyShape::array, "",
+     "Help on JSON.DEBUG", "O(1)"},
+    {"json.debug|memory", json_debug_memory, -3, readonly | on_data,
+     key_range(2, 2, 1, "RO access"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path]",
+     "The stored sizes of the values at a path, in bytes",
+     "O(N) for the values that the path passes and the measured ones"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

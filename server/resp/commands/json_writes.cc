@@ -1,6 +1,5 @@
 // The commands that change JSON documents.
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <expected>
 #include <functional>
@@ -533,25 +532,86 @@ void json_arrtrim(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> json_write_commands() {
-  static constexpr std::array bindings{
-      Binding{"json.set", json_set},
-      Binding{"json.mset", json_mset},
-      Binding{"json.merge", json_merge},
-      Binding{"json.del", json_del},
-      Binding{"json.forget", json_del},
-      Binding{"json.clear", json_clear},
-      Binding{"json.toggle", json_toggle},
-      Binding{"json.strappend", json_strappend},
-      Binding{"json.numincrby", json_arithmetic<Arithmetic::add>},
-      Binding{"json.nummultby", json_arithmetic<Arithmetic::multiply>},
-      Binding{"json.numpowby", json_arithmetic<Arithmetic::power>},
-      Binding{"json.arrappend", json_arrappend},
-      Binding{"json.arrinsert", json_arrinsert},
-      Binding{"json.arrpop", json_arrpop},
-      Binding{"json.arrtrim", json_arrtrim},
+CommandRows json_write_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"json.set", json_set, -4, write | denyoom | on_data, one_key("RW update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value [NX | XX]",
+     "Sets the values at a path, or adds a member",
+     "O(N) for the values that the path passes and the old and the new value",
+     "The later value of a path is read whole. An edit inside a value that the other side "
+     "deleted or replaced is gone."},
+    {"json.mset", json_mset, -4, write | denyoom | on_data, key_range(1, -1, 3, "RW update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value [key path value ...]",
+     "Sets values in several documents at once",
+     "O(N) for the values that the path passes and the old and the new ones",
+     "Each value merges as that of JSON.SET."},
+    {"json.merge", json_merge, -4, write | denyoom | on_data, one_key("RW update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value",
+     "Applies a JSON merge patch (RFC 7396) at a path",
+     "O(N) for the values that the path passes and the patch",
+     "Each member of the patch merges as by JSON.SET or JSON.DEL."},
+    {"json.del", json_del, -2, write | on_data, one_key("RW delete"),
+     Group::json, "8.0.0", ReplyShape::integer, "key [path]",
+     "Deletes the values at a path and returns their number",
+     "O(N) for the values that the path passes and the deleted ones",
+     "Wins over edits inside the value. A value that the other side set at the same path stays."},
+    {"json.forget", json_del, -2, write | on_data, one_key("RW delete"),
+     Group::json, "8.0.0", ReplyShape::integer, "key [path]",
+     "Another name of JSON.DEL", "O(N) for the values that the path passes and the deleted ones",
+     "Wins over edits inside the value. A value that the other side set at the same path stays."},
+    {"json.clear", json_clear, -2, write | on_data, one_key("RW delete"),
+     Group::json, "8.0.0", ReplyShape::integer, "key [path]",
+     "Empties objects and arrays, and sets numbers to 0",
+     "O(N) for the values that the path passes and the deleted ones",
+     "Removes only the members and elements that this node has seen."},
+    {"json.toggle", json_toggle, 3, write | denyoom | on_data, one_key("RW access update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path",
+     "Negates the booleans at a path", "O(N) for the values that the path passes",
+     "The later value is read."},
+    {"json.numincrby", json_arithmetic<Arithmetic::add>, 4, write | denyoom | on_data,
+     one_key("RW access update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value",
+     "Adds to the numbers at a path", "O(N) for the values that the path passes",
+     "The increments of both sides add up, unless one side sets or deletes the number."},
+    {"json.nummultby", json_arithmetic<Arithmetic::multiply>, 4, write | denyoom | on_data,
+     one_key("RW access update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value",
+     "Multiplies the numbers at a path", "O(N) for the values that the path passes",
+     "The later product is read."},
+    {"json.numpowby", json_arithmetic<Arithmetic::power>, 4, write | denyoom | on_data,
+     one_key("RW access update"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value",
+     "Raises the numbers at a path to a power", "O(N) for the values that the path passes",
+     "The later power is read."},
+    {"json.strappend", json_strappend, -3, write | denyoom | on_data, one_key("RW insert"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path] value",
+     "Appends to the strings at a path",
+     "O(N) for the values that the path passes and the length of the string",
+     "Writes the whole string, and the later one is read."},
+    {"json.arrappend", json_arrappend, -4, write | denyoom | on_data, one_key("RW insert"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path value [value ...]",
+     "Appends to the arrays at a path", "O(N) for the values that the path passes and the elements",
+     "The elements of both sides are kept, in one order."},
+    {"json.arrinsert", json_arrinsert, -5, write | denyoom | on_data, one_key("RW insert"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path index value [value ...]",
+     "Inserts before an index of the arrays at a path",
+     "O(N) for the values that the path passes and the elements",
+     "The elements of both sides are kept, in one order."},
+    {"json.arrpop", json_arrpop, -2, write | on_data, one_key("RW access delete"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key [path [index]]",
+     "Removes and returns an element of the arrays at a path",
+     "O(N) for the values that the path passes and the elements",
+     "Both sides may return the same element."},
+    {"json.arrtrim", json_arrtrim, 5, write | on_data, one_key("RW delete"),
+     Group::json, "8.0.0", ReplyShape::mixed, "key path start stop",
+     "Keeps a range of the arrays at a path",
+     "O(N) for the values that the path passes and the elements",
+     "Removes only the elements that this node has seen."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,5 +1,4 @@
 // Commands that put a value under another key: RENAME, COPY, MOVE.
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -263,14 +262,33 @@ void move(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> key_copy_commands() {
-  static constexpr std::array bindings{
-      Binding{"rename", rename_},
-      Binding{"renamenx", renamenx},
-      Binding{"copy", copy},
-      Binding{"move", move},
+CommandRows key_copy_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"rename", rename_, 3, write | on_data | rewrites_value,
+     key_range(1, 2, 1, "RW access delete", "OW update"),
+     Group::generic, "1.0.0", ReplyShape::ok, "key newkey",
+     "Renames a key and overwrites the new name", "O(N) for the elements of the value",
+     "Takes the values that this node has seen; concurrent writes to the source stay there."},
+    {"renamenx", renamenx, 3, write | fast | on_data | rewrites_value,
+     key_range(1, 2, 1, "RW access delete", "OW insert"),
+     Group::generic, "1.0.0", ReplyShape::integer, "key newkey",
+     "Renames a key if the new name does not exist", "O(N) for the elements of the value",
+     "Takes the values that this node has seen; concurrent writes to the source stay there."},
+    {"copy", copy, -3, write | denyoom | on_data | other_db,
+     key_range(1, 2, 1, "RO access", "OW update"),
+     Group::generic, "6.2.0", ReplyShape::integer, "source destination [DB database] [REPLACE]",
+     "Copies a value to another key", "O(N) for the elements of the value",
+     "Takes the values that this node has seen; concurrent writes to the source stay there."},
+    {"move", move, 3, write | fast | on_data | rewrites_value | other_db,
+     one_key("RW access update"),
+     Group::generic, "1.0.0", ReplyShape::integer, "key database",
+     "Moves a key to another database", "O(N) for the elements of the value",
+     "Takes the values that this node has seen; concurrent writes to the source stay there."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

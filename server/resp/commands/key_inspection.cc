@@ -168,13 +168,35 @@ void debug(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> key_inspection_commands() {
-  static constexpr std::array bindings{
-      Binding{"object|encoding", object_encoding}, Binding{"object|refcount", object_refcount},
-      Binding{"object|idletime", object_idletime}, Binding{"object|freq", object_freq},
-      Binding{"object|help", object_help},         Binding{"debug", debug},
+CommandRows key_inspection_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"object", nullptr, -2, no_flags, no_keys,
+     Group::generic, "2.2.3", ReplyShape::mixed, "subcommand ...",
+     "Information about the storage of a value", "that of the subcommand"},
+    {"object|encoding", object_encoding, 3, readonly | on_data | no_touch, key_range(2, 2, 1, "RO"),
+     Group::generic, "2.2.3", ReplyShape::bulk_or_nil, "key",
+     "The encoding that Redis would use for a value", "O(1)"},
+    {"object|freq", object_freq, 3, readonly | on_data | no_touch, key_range(2, 2, 1, "RO"),
+     Group::generic, "4.0.0", ReplyShape::integer, "key",
+     "Under an LFU policy, a logarithm of the number of uses of a key", "O(1)"},
+    {"object|help", object_help, 2, loading | stale | on_data, no_keys,
+     Group::generic, "6.2.0", ReplyShape::array, "",
+     "Help on OBJECT", "O(1)"},
+    {"object|idletime", object_idletime, 3, readonly | on_data | no_touch, key_range(2, 2, 1, "RO"),
+     Group::generic, "2.2.3", ReplyShape::integer, "key",
+     "Seconds since a key was last written", "O(1)"},
+    {"object|refcount", object_refcount, 3, readonly | on_data | no_touch, key_range(2, 2, 1, "RO"),
+     Group::generic, "2.2.3", ReplyShape::integer, "key",
+     "The number of references to a value", "O(1)"},
+    {"debug", debug, -2, admin | noscript | loading | stale | on_data, no_keys,
+     Group::server, "1.0.0", ReplyShape::mixed, "(OBJECT key|SLEEP seconds)",
+     "OBJECT and SLEEP, for tests: kvd must have been started with --allow-faults",
+     "O(N) for the elements of the value"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // Commands on keys of any type: existence, type, deadline, scan, flush.
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -258,30 +257,79 @@ void flushall(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> key_commands() {
-  static constexpr std::array bindings{
-      Binding{"del", del},
-      Binding{"unlink", del},
-      Binding{"exists", exists},
-      Binding{"touch", exists},
-      Binding{"type", type},
-      Binding{"expire", expire_in_seconds},
-      Binding{"pexpire", expire_in_ms},
-      Binding{"expireat", expire_at_second},
-      Binding{"pexpireat", expire_at_ms},
-      Binding{"ttl", ttl},
-      Binding{"pttl", pttl},
-      Binding{"expiretime", expiretime},
-      Binding{"pexpiretime", pexpiretime},
-      Binding{"persist", persist},
-      Binding{"scan", scan},
-      Binding{"keys", keys},
-      Binding{"dbsize", dbsize},
-      Binding{"randomkey", randomkey},
-      Binding{"flushdb", flushdb},
-      Binding{"flushall", flushall},
+CommandRows key_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"del", del, -2, write | on_data, key_range(1, -1, 1, "RM delete"),
+     Group::generic, "1.0.0", ReplyShape::integer, "key [key ...]",
+     "Deletes keys and returns their number", "O(N) for the given keys and the counters in them",
+     "Deletes the values that this node has seen; a concurrent write survives."},
+    {"unlink", del, -2, write | fast | on_data, key_range(1, -1, 1, "RM delete"),
+     Group::generic, "4.0.0", ReplyShape::integer, "key [key ...]",
+     "Deletes keys and returns their number", "O(N) for the given keys and the counters in them",
+     "Deletes the values that this node has seen; a concurrent write survives."},
+    {"exists", exists, -2, readonly | fast | on_data | no_touch, key_range(1, -1, 1, "RO"),
+     Group::generic, "1.0.0", ReplyShape::integer, "key [key ...]",
+     "The number of these keys that exist", "O(N) for the given keys"},
+    {"type", type, 2, readonly | fast | on_data | no_touch, one_key("RO"),
+     Group::generic, "1.0.0", ReplyShape::status, "key",
+     "The type of a key", "O(1)"},
+    {"keys", keys, 2, readonly | on_data | acl_dangerous, no_keys,
+     Group::generic, "1.0.0", ReplyShape::set, "pattern",
+     "All keys that match a pattern", "O(N) for all keys of all databases"},
+    {"scan", scan, -2, readonly | on_data, no_keys,
+     Group::generic, "2.8.0", ReplyShape::scan, "cursor [MATCH pattern] [COUNT count] [TYPE type]",
+     "The keys of a database, in portions", "O(COUNT)"},
+    {"randomkey", randomkey, 1, readonly | on_data, no_keys,
+     Group::generic, "1.0.0", ReplyShape::random, "",
+     "A random key", "O(1)"},
+    {"touch", exists, -2, readonly | fast | on_data | always_touch, key_range(1, -1, 1, "RO"),
+     Group::generic, "3.2.1", ReplyShape::integer, "key [key ...]",
+     "Counts the keys that exist", "O(N) for the given keys"},
+    {"expire", expire_in_seconds, -3, write | fast | on_data, one_key("RW update"),
+     Group::generic, "1.0.0", ReplyShape::integer, "key seconds [NX|XX|GT|LT]",
+     "Sets the time to live of a key in seconds", "O(1)", "The later expiry holds."},
+    {"pexpire", expire_in_ms, -3, write | fast | on_data, one_key("RW update"),
+     Group::generic, "2.6.0", ReplyShape::integer, "key milliseconds [NX|XX|GT|LT]",
+     "Sets the time to live of a key in milliseconds", "O(1)", "The later expiry holds."},
+    {"expireat", expire_at_second, -3, write | fast | on_data, one_key("RW update"),
+     Group::generic, "1.2.0", ReplyShape::integer, "key unix-seconds [NX|XX|GT|LT]",
+     "Sets the expiry time of a key as a Unix time in seconds", "O(1)", "The later expiry holds."},
+    {"pexpireat", expire_at_ms, -3, write | fast | on_data, one_key("RW update"),
+     Group::generic, "2.6.0", ReplyShape::integer, "key unix-milliseconds [NX|XX|GT|LT]",
+     "Sets the expiry time of a key as a Unix time in milliseconds", "O(1)",
+     "The later expiry holds."},
+    {"ttl", ttl, 2, readonly | fast | on_data | no_touch, one_key("RO access"),
+     Group::generic, "1.0.0", ReplyShape::seconds_left, "key",
+     "Seconds until a key expires", "O(1)"},
+    {"pttl", pttl, 2, readonly | fast | on_data | no_touch, one_key("RO access"),
+     Group::generic, "2.6.0", ReplyShape::milliseconds_left, "key",
+     "Milliseconds until a key expires", "O(1)"},
+    {"expiretime", expiretime, 2, readonly | fast | on_data | no_touch, one_key("RO access"),
+     Group::generic, "7.0.0", ReplyShape::integer, "key",
+     "The expiry time of a key as a Unix time in seconds", "O(1)"},
+    {"pexpiretime", pexpiretime, 2, readonly | fast | on_data | no_touch, one_key("RO access"),
+     Group::generic, "7.0.0", ReplyShape::integer, "key",
+     "The expiry time of a key as a Unix time in milliseconds", "O(1)"},
+    {"persist", persist, 2, write | fast | on_data, one_key("RW update"),
+     Group::generic, "2.2.0", ReplyShape::integer, "key",
+     "Removes the TTL of a key", "O(1)", "Wins over a concurrent EXPIRE."},
+    {"dbsize", dbsize, 1, readonly | fast | on_data | acl_keyspace, no_keys,
+     Group::server, "1.0.0", ReplyShape::integer, "",
+     "The number of keys in the database", "O(1)", "Counts the writes that this node has seen."},
+    {"flushdb", flushdb, -1, write | on_data | flushes_db | acl_dangerous | acl_keyspace, no_keys,
+     Group::server, "1.0.0", ReplyShape::ok, "[ASYNC|SYNC]",
+     "Deletes every key of the database", "O(N) for all keys, whose counters are reset by name",
+     "Deletes the keys that this node has seen; concurrent writes survive."},
+    {"flushall", flushall, -1, write | on_data | flushes_all | acl_dangerous | acl_keyspace,
+     no_keys,
+     Group::server, "1.0.0", ReplyShape::ok, "[ASYNC|SYNC]",
+     "Deletes every key of all databases", "O(N) for all keys, whose counters are reset by name",
+     "Deletes the keys that this node has seen; concurrent writes survive."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

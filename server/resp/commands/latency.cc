@@ -1,10 +1,8 @@
 // LATENCY: how long commands took. /metrics has the times of ticks, syncs and checkpoints.
-#include <array>
 #include <string>
 #include <vector>
 
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/server.h"
 
 namespace starling::resp {
@@ -131,13 +129,34 @@ void latency_histogram(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> latency_commands() {
-  static constexpr std::array bindings{
-      Binding{"latency|latest", latency_latest}, Binding{"latency|history", latency_history},
-      Binding{"latency|reset", latency_reset},   Binding{"latency|doctor", latency_doctor},
-      Binding{"latency|help", container_help},   Binding{"latency|histogram", latency_histogram},
+CommandRows latency_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"latency", nullptr, -2, no_flags, no_keys,
+     Group::server, "2.8.13", ReplyShape::mixed, "subcommand ...",
+     "Recorded delays", "that of the subcommand"},
+    {"latency|doctor", latency_doctor, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.8.13", ReplyShape::text, "",
+     "A report on delays", "O(1)"},
+    {"latency|help", container_help, 2, loading | stale, no_keys,
+     Group::server, "2.8.13", ReplyShape::array, "",
+     "Help on LATENCY", "O(1)"},
+    {"latency|histogram", latency_histogram, -2, admin | noscript | loading | stale, no_keys,
+     Group::server, "7.0.0", ReplyShape::map, "[command [command ...]]",
+     "How long the calls of each command took", "O(N) for the commands that were called"},
+    {"latency|history", latency_history, 3, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.8.13", ReplyShape::array, "event",
+     "The times and durations of an event", "O(1)"},
+    {"latency|latest", latency_latest, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.8.13", ReplyShape::array, "",
+     "The latest delay of each event", "O(1)"},
+    {"latency|reset", latency_reset, -2, admin | noscript | loading | stale, no_keys,
+     Group::server, "2.8.13", ReplyShape::integer, "[event [event ...]]",
+     "Deletes the stored events", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // LCS: the longest common subsequence of two strings.
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -168,9 +167,17 @@ void lcs(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> lcs_commands() {
-  static constexpr std::array bindings{Binding{"lcs", lcs}};
-  return bindings;
+CommandRows lcs_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"lcs", lcs, -3, readonly | on_data, key_range(1, 2, 1, "RO access"),
+     Group::string, "7.0.0", ReplyShape::mixed,
+     "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]",
+     "The longest common subsequence of two values", "O(N*M) for the bytes of the two values"},
+  };
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

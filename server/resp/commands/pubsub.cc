@@ -1,12 +1,10 @@
 // PUBLISH, SUBSCRIBE and their variants. Messages reach all connected nodes.
 // Patterns and names of channels are those of this node.
-#include <array>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
 #include "wire/text/glob.h"
 
@@ -196,24 +194,70 @@ void numpat(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> pubsub_commands() {
-  static constexpr std::array bindings{
-      Binding{"subscribe", subscribe<Space::channel>},
-      Binding{"unsubscribe", unsubscribe<Space::channel>},
-      Binding{"psubscribe", psubscribe},
-      Binding{"punsubscribe", punsubscribe},
-      Binding{"ssubscribe", subscribe<Space::shard>},
-      Binding{"sunsubscribe", unsubscribe<Space::shard>},
-      Binding{"publish", publish<Space::channel>},
-      Binding{"spublish", publish<Space::shard>},
-      Binding{"pubsub|channels", channels<Space::channel>},
-      Binding{"pubsub|numsub", numsub<Space::channel>},
-      Binding{"pubsub|numpat", numpat},
-      Binding{"pubsub|shardchannels", channels<Space::shard>},
-      Binding{"pubsub|shardnumsub", numsub<Space::shard>},
-      Binding{"pubsub|help", container_help},
+CommandRows pubsub_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"subscribe", subscribe<Space::channel>, -2, pubsub | noscript | loading | stale |
+     allow_subscribed | channel_list, no_keys,
+     Group::pubsub, "2.0.0", ReplyShape::push, "channel [channel ...]",
+     "Subscribes to channels", "O(N) for the given names"},
+    {"unsubscribe", unsubscribe<Space::channel>, -1, pubsub | noscript | loading | stale |
+     allow_subscribed, no_keys,
+     Group::pubsub, "2.0.0", ReplyShape::push, "[channel [channel ...]]",
+     "Unsubscribes from channels, or from all", "O(N) for the given names"},
+    {"psubscribe", psubscribe, -2, pubsub | noscript | loading | stale | allow_subscribed |
+     pattern_list, no_keys,
+     Group::pubsub, "2.0.0", ReplyShape::push, "pattern [pattern ...]",
+     "Subscribes to the channels that match patterns", "O(N) for the given names"},
+    {"punsubscribe", punsubscribe, -1, pubsub | noscript | loading | stale | allow_subscribed,
+     no_keys,
+     Group::pubsub, "2.0.0", ReplyShape::push, "[pattern [pattern ...]]",
+     "Unsubscribes from patterns, or from all", "O(N) for the given names"},
+    {"publish", publish<Space::channel>, 3, pubsub | loading | stale | fast | repeatable |
+     may_replicate | one_channel, no_keys,
+     Group::pubsub, "2.0.0", ReplyShape::integer, "channel message",
+     "Sends a message to the subscribers of a channel",
+     "O(N + P) for the subscribers and all patterns",
+     "Reaches the subscribers of all connected nodes, and returns their number."},
+    {"ssubscribe", subscribe<Space::shard>, -2, pubsub | noscript | loading | stale |
+     allow_subscribed | channel_list, key_range(1, -1, 1, "not_key"),
+     Group::pubsub, "7.0.0", ReplyShape::push, "shardchannel [shardchannel ...]",
+     "Subscribes to shard channels, whose messages stay within their shard",
+     "O(N) for the given names"},
+    {"sunsubscribe", unsubscribe<Space::shard>, -1, pubsub | noscript | loading | stale |
+     allow_subscribed, key_range(1, -1, 1, "not_key"),
+     Group::pubsub, "7.0.0", ReplyShape::push, "[shardchannel [shardchannel ...]]",
+     "Unsubscribes from shard channels, or from all", "O(N) for the given names"},
+    {"spublish", publish<Space::shard>, 3, pubsub | loading | stale | fast | repeatable |
+     may_replicate | one_channel, one_key("not_key"),
+     Group::pubsub, "7.0.0", ReplyShape::integer, "shardchannel message",
+     "Sends a message to the subscribers of a shard channel", "O(N) for the subscribers",
+     "Reaches the subscribers of all connected nodes, and returns their number."},
+    {"pubsub", nullptr, -2, no_flags, no_keys,
+     Group::pubsub, "2.8.0", ReplyShape::mixed, "subcommand ...",
+     "Information about channels and subscribers", "that of the subcommand"},
+    {"pubsub|channels", channels<Space::channel>, -2, pubsub | loading | stale, no_keys,
+     Group::pubsub, "2.8.0", ReplyShape::set, "[pattern]",
+     "The channels with subscribers", "O(N) for all channels"},
+    {"pubsub|help", container_help, 2, loading | stale, no_keys,
+     Group::pubsub, "6.2.0", ReplyShape::array, "",
+     "Help on PUBSUB", "O(1)"},
+    {"pubsub|numpat", numpat, 2, pubsub | loading | stale, no_keys,
+     Group::pubsub, "2.8.0", ReplyShape::integer, "",
+     "The number of patterns with subscribers", "O(1)"},
+    {"pubsub|numsub", numsub<Space::channel>, -2, pubsub | loading | stale, no_keys,
+     Group::pubsub, "2.8.0", ReplyShape::map, "[channel [channel ...]]",
+     "The number of subscribers of each of these channels", "O(N) for the given names"},
+    {"pubsub|shardchannels", channels<Space::shard>, -2, pubsub | loading | stale, no_keys,
+     Group::pubsub, "7.0.0", ReplyShape::set, "[pattern]",
+     "The shard channels with subscribers", "O(N) for all channels"},
+    {"pubsub|shardnumsub", numsub<Space::shard>, -2, pubsub | loading | stale, no_keys,
+     Group::pubsub, "7.0.0", ReplyShape::map, "[shardchannel [shardchannel ...]]",
+     "The number of subscribers of each of these shard channels", "O(N) for the given names"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,7 +1,6 @@
 // Remove-wins sets and disable-wins flags, which Redis does not have (merge-rules.md).
 #include "server/replica/objects/remove_wins.h"
 
-#include <array>
 #include <string>
 #include <vector>
 
@@ -85,14 +84,39 @@ void dwget(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> remove_wins_commands() {
-  static constexpr std::array bindings{
-      Binding{"crdt.dwdisable", dwdisable}, Binding{"crdt.dwenable", dwenable},
-      Binding{"crdt.dwget", dwget},         Binding{"crdt.rwadd", rwadd},
-      Binding{"crdt.rwcard", rwcard},       Binding{"crdt.rwismember", rwismember},
-      Binding{"crdt.rwmembers", rwmembers}, Binding{"crdt.rwrem", rwrem},
+CommandRows remove_wins_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"crdt.rwadd", rwadd, -3, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::starling, "0.3.0", ReplyShape::integer, "key member [member ...]",
+     "Adds members to a remove-wins set and returns the number of new ones",
+     "O(N) for the given elements", "A concurrent remove wins."},
+    {"crdt.rwrem", rwrem, -3, write | fast | on_data, one_key("RW delete"),
+     Group::starling, "0.3.0", ReplyShape::integer, "key member [member ...]",
+     "Removes members of a remove-wins set and returns the number that existed",
+     "O(N) for the given elements", "Wins over every concurrent add."},
+    {"crdt.rwismember", rwismember, 3, readonly | fast | on_data, one_key("RO"),
+     Group::starling, "0.3.0", ReplyShape::integer, "key member",
+     "Tests whether a remove-wins set has a member", "O(1)"},
+    {"crdt.rwmembers", rwmembers, 2, readonly | on_data, one_key("RO access"),
+     Group::starling, "0.3.0", ReplyShape::set, "key",
+     "The members of a remove-wins set, sorted", "O(N log N) for the elements"},
+    {"crdt.rwcard", rwcard, 2, readonly | on_data, one_key("RO"),
+     Group::starling, "0.3.0", ReplyShape::integer, "key",
+     "The number of members of a remove-wins set", "O(N) for the tombstones"},
+    {"crdt.dwenable", dwenable, 2, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::starling, "0.3.0", ReplyShape::ok, "key",
+     "Switches a disable-wins flag on", "O(1)", "A concurrent disable wins."},
+    {"crdt.dwdisable", dwdisable, 2, write | fast | on_data, one_key("RW delete"),
+     Group::starling, "0.3.0", ReplyShape::ok, "key",
+     "Switches a disable-wins flag off", "O(1)", "Wins over every concurrent enable."},
+    {"crdt.dwget", dwget, 2, readonly | fast | on_data, one_key("RO access"),
+     Group::starling, "0.3.0", ReplyShape::integer, "key",
+     "Tests whether a disable-wins flag is on", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

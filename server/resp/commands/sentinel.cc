@@ -1,5 +1,4 @@
 // The commands by which clients for Redis Sentinel find the master.
-#include <array>
 #include <optional>
 #include <string>
 #include <utility>
@@ -8,7 +7,6 @@
 #include "server/replica/master_choice.h"
 #include "server/resp/cluster_nodes.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -143,18 +141,45 @@ void sentinel_id(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> sentinel_commands() {
-  static constexpr std::array bindings{
-      Binding{"sentinel|get-master-addr-by-name", sentinel_master_address},
-      Binding{"sentinel|help", container_help},
-      Binding{"sentinel|master", sentinel_master},
-      Binding{"sentinel|masters", sentinel_masters},
-      Binding{"sentinel|myid", sentinel_id},
-      Binding{"sentinel|replicas", sentinel_replicas},
-      Binding{"sentinel|sentinels", sentinel_sentinels},
-      Binding{"sentinel|slaves", sentinel_replicas},
+// These only return addresses, like CLUSTER SLOTS. So they are not in @admin, unlike those of a
+// Sentinel.
+CommandRows sentinel_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"sentinel", nullptr, -2, acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::mixed, "subcommand ...",
+     "This cluster as clients for Redis Sentinel see it", "that of the subcommand"},
+    {"sentinel|get-master-addr-by-name", sentinel_master_address, 3, noscript | loading | stale |
+     acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::mixed, "cluster",
+     "The host and the port of the master", "O(1)"},
+    {"sentinel|help", container_help, 2, loading | stale | acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::array, "",
+     "Help on SENTINEL", "O(1)"},
+    {"sentinel|master", sentinel_master, 3, noscript | loading | stale | acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::map, "cluster",
+     "The state of the master", "O(1)"},
+    {"sentinel|masters", sentinel_masters, 2, noscript | loading | stale | acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::array, "",
+     "The same as a list of one", "O(1)"},
+    {"sentinel|myid", sentinel_id, 2, noscript | loading | stale | acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::bulk, "",
+     "The id of this node", "O(1)"},
+    {"sentinel|replicas", sentinel_replicas, 3, noscript | loading | stale | acl_connection,
+     no_keys,
+     Group::starling, "0.3.0", ReplyShape::array, "cluster",
+     "The connected members other than the master", "O(1)"},
+    {"sentinel|sentinels", sentinel_sentinels, 3, noscript | loading | stale | acl_connection,
+     no_keys,
+     Group::starling, "0.3.0", ReplyShape::array, "cluster",
+     "The connected members other than this node", "O(1)"},
+    {"sentinel|slaves", sentinel_replicas, 3, noscript | loading | stale | acl_connection, no_keys,
+     Group::starling, "0.3.0", ReplyShape::array, "cluster",
+     "The older name of SENTINEL REPLICAS", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -7,7 +7,6 @@
 
 #include "crdt/string.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {
@@ -288,27 +287,65 @@ void memory_usage(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> server_commands() {
-  static constexpr std::array bindings{
-      Binding{"time", time},
-      Binding{"lastsave", lastsave},
-      Binding{"save", save},
-      Binding{"bgsave", bgsave},
-      Binding{"bgrewriteaof", bgrewriteaof},
-      Binding{"role", role},
-      Binding{"wait", wait},
-      Binding{"waitaof", waitaof},
-      Binding{"monitor", monitor},
-      Binding{"shutdown", shutdown},
-      Binding{"memory|doctor", memory_doctor},
-      Binding{"memory|stats", memory_stats},
-      Binding{"memory|help", container_help},
+CommandRows server_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"time", time, 1, loading | stale | fast | repeatable, no_keys,
+     Group::server, "2.6.0", ReplyShape::array, "",
+     "The time of the server", "O(1)"},
+    {"lastsave", lastsave, 1, loading | stale | fast | acl_admin, no_keys,
+     Group::server, "1.0.0", ReplyShape::integer, "",
+     "The time up to which all data is durable", "O(1)"},
+    {"save", save, 1, admin | noscript | no_async_loading | no_multi, no_keys,
+     Group::server, "1.0.0", ReplyShape::ok, "",
+     "Returns when everything is on disk", "O(N) for what has changed"},
+    {"bgsave", bgsave, -1, admin | noscript | no_async_loading, no_keys,
+     Group::server, "1.0.0", ReplyShape::status, "[SCHEDULE]",
+     "Begins a checkpoint", "O(1)"},
+    {"bgrewriteaof", bgrewriteaof, 1, admin | noscript | no_async_loading, no_keys,
+     Group::server, "1.0.0", ReplyShape::status, "",
+     "Begins to compact and compress the data on this node's disk",
+     "O(1), and O(N) for all data in the background"},
+    {"role", role, 1, noscript | loading | stale | fast | acl_admin, no_keys,
+     Group::server, "2.8.12", ReplyShape::array, "",
+     "The replication role of the server", "O(1)"},
+    {"memory", nullptr, -2, no_flags, no_keys,
+     Group::server, "4.0.0", ReplyShape::mixed, "subcommand ...",
+     "Use of memory", "that of the subcommand"},
+    {"memory|doctor", memory_doctor, 2, no_flags, no_keys,
+     Group::server, "4.0.0", ReplyShape::text, "",
+     "A report on memory", "O(1)"},
+    {"memory|help", container_help, 2, loading | stale, no_keys,
+     Group::server, "4.0.0", ReplyShape::array, "",
+     "Help on MEMORY", "O(1)"},
+    {"memory|stats", memory_stats, 2, no_flags, no_keys,
+     Group::server, "4.0.0", ReplyShape::map, "",
+     "Memory in use, by purpose", "O(N) for all connections"},
+    {"memory|usage", memory_usage, -3, readonly | on_data | no_touch, key_range(2, 2, 1, "RO"),
+     Group::server, "4.0.0", ReplyShape::integer_or_nil, "key [SAMPLES count]",
+     "The approximate memory of a key", "O(1)"},
+    {"wait", wait, 3, noscript | acl_connection, no_keys,
+     Group::generic, "3.0.0", ReplyShape::integer, "numreplicas timeout",
+     "Waits until peers have this connection's writes", "O(1)",
+     "Counts the nodes that have applied this connection's writes; unreachable nodes are not "
+     "among them."},
+    {"monitor", monitor, 1, admin | noscript | loading | stale, no_keys,
+     Group::server, "1.0.0", ReplyShape::ok, "",
+     "Sends every command that the server runs, until the connection ends",
+     "O(1), and O(1) for every command that runs"},
+    {"shutdown", shutdown, -1, admin | noscript | loading | stale | no_multi | allow_busy, no_keys,
+     Group::server, "1.0.0", ReplyShape::none, "[NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
+     "Stops the server", "O(1)"},
+    {"waitaof", waitaof, 4, noscript, no_keys,
+     Group::starling, "7.2.0", ReplyShape::array, "numlocal numreplicas timeout",
+     "Waits until this connection's writes are on disk, here and at peers: a command of Redis 7.2",
+     "O(1)",
+     "Counts the nodes that have this connection's writes on disk; unreachable nodes are not "
+     "among them."},
   };
-  return bindings;
-}
-std::span<const Binding> server_commands_on_data() {
-  static constexpr std::array bindings{Binding{"memory|usage", memory_usage}};
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // CRDT.REPORT and CRDT.SERVICES: the figures of mirrors and MQTT bridges
 // (docs/reference/services.md).
-#include <array>
 #include <string>
 #include <utility>
 
@@ -86,10 +85,23 @@ void list_or_forget_services(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> service_commands() {
-  static constexpr std::array bindings{Binding{"crdt.report", report_service},
-                                       Binding{"crdt.services", list_or_forget_services}};
-  return bindings;
+CommandRows service_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"crdt.report", report_service, -5, noscript | loading | stale | skip_monitor | skip_slowlog |
+     fast | no_multi, no_keys,
+     Group::starling, "0.4.0", ReplyShape::ok,
+     "service direction db subject [field value [field value ...]]",
+     "Gives this node the figures of a mirror or an MQTT bridge", "O(N) for the fields"},
+    {"crdt.services", list_or_forget_services, -1, admin | noscript | loading | stale | no_multi,
+     no_keys,
+     Group::starling, "0.4.0", ReplyShape::mixed, "[FORGET service direction db subject]",
+     "Lists the mirrors and MQTT bridges that report to this node, or forgets one",
+     "O(N) for the services"},
+  };
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // Sets: an add wins over a concurrent remove (merge-rules.md).
 #include <algorithm>
-#include <array>
 #include <limits>
 #include <optional>
 #include <string>
@@ -335,27 +334,84 @@ void sintercard(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> set_commands() {
-  static constexpr std::array bindings{
-      Binding{"sadd", sadd},
-      Binding{"srem", srem},
-      Binding{"sismember", sismember},
-      Binding{"smismember", smismember},
-      Binding{"scard", scard},
-      Binding{"smembers", smembers},
-      Binding{"smove", smove},
-      Binding{"spop", spop},
-      Binding{"srandmember", srandmember},
-      Binding{"sscan", sscan},
-      Binding{"sinter", combined<SetOperation::intersection>},
-      Binding{"sunion", combined<SetOperation::union_>},
-      Binding{"sdiff", combined<SetOperation::difference>},
-      Binding{"sinterstore", store_combined<SetOperation::intersection>},
-      Binding{"sunionstore", store_combined<SetOperation::union_>},
-      Binding{"sdiffstore", store_combined<SetOperation::difference>},
-      Binding{"sintercard", sintercard},
+CommandRows set_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"sadd", sadd, -3, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::set, "1.0.0", ReplyShape::integer, "key member [member ...]",
+     "Adds members and returns the number of new ones", "O(N) for the given elements",
+     "Elements of both sides are kept; an add wins over a concurrent remove."},
+    {"scard", scard, 2, readonly | fast | on_data, one_key("RO"),
+     Group::set, "1.0.0", ReplyShape::integer, "key",
+     "The number of members of a set", "O(1)", "Counts the writes that this node has seen."},
+    {"sdiff", combined<SetOperation::difference>, -2, readonly | on_data,
+     key_range(1, -1, 1, "RO access"),
+     Group::set, "1.0.0", ReplyShape::set, "key [key ...]",
+     "The members of the first set that no other set has",
+     "O(N*M) for the first set and the number of sets"},
+    {"sdiffstore", store_combined<SetOperation::difference>, -3, write | denyoom | on_data,
+     key_range(1, -1, 1, "OW update", "RO access"),
+     Group::set, "1.0.0", ReplyShape::integer, "destination key [key ...]",
+     "Stores the members of the first set that no other set has",
+     "O(N*M) for the first set and the number of sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
+    {"sinter", combined<SetOperation::intersection>, -2, readonly | on_data,
+     key_range(1, -1, 1, "RO access"),
+     Group::set, "1.0.0", ReplyShape::set, "key [key ...]",
+     "The members that all sets have", "O(N*M) for the smallest set and the number of sets"},
+    {"sintercard", sintercard, -3, readonly | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RO access"),
+     Group::set, "7.0.0", ReplyShape::integer, "numkeys key [key ...] [LIMIT limit]",
+     "The number of members that all sets have",
+     "O(N*M) for the smallest set and the number of sets"},
+    {"sinterstore", store_combined<SetOperation::intersection>, -3, write | denyoom | on_data,
+     key_range(1, -1, 1, "RW update", "RO access"),
+     Group::set, "1.0.0", ReplyShape::integer, "destination key [key ...]",
+     "Stores the members that all sets have", "O(N*M) for the smallest set and the number of sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
+    {"sismember", sismember, 3, readonly | fast | on_data, one_key("RO"),
+     Group::set, "1.0.0", ReplyShape::integer, "key member",
+     "Whether a set has a member", "O(1)"},
+    {"smembers", smembers, 2, readonly | on_data, one_key("RO access"),
+     Group::set, "1.0.0", ReplyShape::set, "key",
+     "All members of a set", "O(N) for the elements of the value"},
+    {"smismember", smismember, -3, readonly | fast | on_data, one_key("RO access"),
+     Group::set, "6.2.0", ReplyShape::array, "key member [member ...]",
+     "Whether a set has each of these members", "O(N) for the given elements"},
+    {"smove", smove, 4, write | fast | on_data, key_range(1, 2, 1, "RW access delete", "RW insert"),
+     Group::set, "1.0.0", ReplyShape::integer, "source destination member",
+     "Moves a member from one set to another", "O(1)",
+     "If both sides move the element, it may be in two sets."},
+    {"spop", spop, -2, write | fast | on_data, one_key("RW access delete"),
+     Group::set, "1.0.0", ReplyShape::random, "key [count]",
+     "Removes and returns random members of a set", "O(C) for the returned elements",
+     "Both sides may return the same element; it is gone afterwards."},
+    {"srandmember", srandmember, -2, readonly | on_data, one_key("RO access"),
+     Group::set, "1.0.0", ReplyShape::random, "key [count]",
+     "Random members of a set", "O(C) for the returned elements"},
+    {"srem", srem, -3, write | fast | on_data, one_key("RW delete"),
+     Group::set, "1.0.0", ReplyShape::integer, "key member [member ...]",
+     "Removes members and returns their number", "O(N) for the given elements",
+     "Removes the elements that this node has seen; a concurrent add survives."},
+    {"sscan", sscan, -3, readonly | on_data, one_key("RO access"),
+     Group::set, "2.8.0", ReplyShape::scan, "key cursor [MATCH pattern] [COUNT count]",
+     "The members of a set, in portions", "O(COUNT)"},
+    {"sunion", combined<SetOperation::union_>, -2, readonly | on_data,
+     key_range(1, -1, 1, "RO access"),
+     Group::set, "1.0.0", ReplyShape::set, "key [key ...]",
+     "The members of all sets together", "O(N) for the elements of all sets"},
+    {"sunionstore", store_combined<SetOperation::union_>, -3, write | denyoom | on_data,
+     key_range(1, -1, 1, "OW update", "RO access"),
+     Group::set, "1.0.0", ReplyShape::integer, "destination key [key ...]",
+     "Stores the members of all sets together", "O(N) for the elements of all sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

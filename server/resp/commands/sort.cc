@@ -1,7 +1,6 @@
 // SORT: returns the elements of a list, set or sorted set in another order, or values of keys that
 // their names lead to.
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cmath>
 #include <cstdlib>
@@ -258,12 +257,27 @@ void sort(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> sort_commands() {
-  static constexpr std::array bindings{
-      Binding{"sort", sort},
-      Binding{"sort_ro", sort},
+CommandRows sort_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"sort", sort, -2, write | denyoom | movablekeys | on_data | acl_dangerous | acl_collections,
+     one_key("RO access").and_keys(KeySearch::sort_options, 2, "OW update"),
+     Group::generic, "1.0.0", ReplyShape::mixed,
+     "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC|DESC] [ALPHA] "
+     "[STORE destination]",
+     "The sorted elements of a list, set or sorted set, or values of keys that they name",
+     "O(N + C log C) for all and the returned elements, and for the keys that patterns name",
+     "Replaces the values that this node has seen in the destination; concurrent pushes join it."},
+    {"sort_ro", sort, -2, readonly | movablekeys | on_data | acl_dangerous | acl_collections,
+     one_key("RO access").and_keys(KeySearch::sort_options, 2, ""),
+     Group::generic, "7.0.0", ReplyShape::array,
+     "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC|DESC] [ALPHA]",
+     "SORT without STORE",
+     "O(N + C log C) for all and the returned elements, and for the keys that patterns name"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

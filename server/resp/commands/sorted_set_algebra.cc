@@ -1,6 +1,5 @@
 // Unions, intersections and differences of sorted sets. Members of plain sets have the score 1.
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <optional>
 #include <string>
@@ -279,17 +278,58 @@ void zintercard(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> sorted_set_algebra_commands() {
-  static constexpr std::array bindings{
-      Binding{"zunion", combined_members<SetOperation::union_>},
-      Binding{"zinter", combined_members<SetOperation::intersection>},
-      Binding{"zdiff", combined_members<SetOperation::difference>},
-      Binding{"zunionstore", store_combined_scored<SetOperation::union_>},
-      Binding{"zinterstore", store_combined_scored<SetOperation::intersection>},
-      Binding{"zdiffstore", store_combined_scored<SetOperation::difference>},
-      Binding{"zintercard", zintercard},
+CommandRows sorted_set_algebra_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"zdiff", combined_members<SetOperation::difference>, -3, readonly | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::scored, "numkeys key [key ...] [WITHSCORES]",
+     "The members of the first sorted set that no other set has",
+     "O(N log N) for the members of all sets"},
+    {"zdiffstore", store_combined_scored<SetOperation::difference>, -4, write | denyoom |
+     movablekeys | on_data, one_key("OW update").and_keys(KeySearch::counted, 2, "RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::integer, "destination numkeys key [key ...]",
+     "Stores the members of the first sorted set that no other set has",
+     "O(N log N) for the members of all sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
+    {"zinter", combined_members<SetOperation::intersection>, -3, readonly | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::scored,
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+     "The members that all sorted sets have, with combined scores",
+     "O(N log N) for the members of all sets"},
+    {"zintercard", zintercard, -3, readonly | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RO access"),
+     Group::sorted_set, "7.0.0", ReplyShape::integer, "numkeys key [key ...] [LIMIT limit]",
+     "The number of members that all sorted sets have",
+     "O(N*M) for the smallest set and the number of sets"},
+    {"zinterstore", store_combined_scored<SetOperation::intersection>, -4, write | denyoom |
+     movablekeys | on_data, one_key("OW update").and_keys(KeySearch::counted, 2, "RO access"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer,
+     "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+     "Stores the members that all sorted sets have, with combined scores",
+     "O(N log N) for the members of all sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
+    {"zunion", combined_members<SetOperation::union_>, -3, readonly | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::scored,
+     "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+     "The members of all sorted sets together, with combined scores",
+     "O(N log N) for the members of all sets"},
+    {"zunionstore", store_combined_scored<SetOperation::union_>, -4, write | denyoom | movablekeys |
+     on_data, one_key("OW update").and_keys(KeySearch::counted, 2, "RO access"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer,
+     "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+     "Stores the members of all sorted sets together, with combined scores",
+     "O(N log N) for the members of all sets",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

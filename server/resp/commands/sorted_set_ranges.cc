@@ -1,6 +1,5 @@
 // Ranges of sorted sets by rank, score or name.
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <cstdlib>
 #include <optional>
@@ -370,24 +369,67 @@ void zrevrank(Call& call) { rank(call, Direction::down); }
 
 }  // namespace
 
-std::span<const Binding> sorted_set_range_commands() {
-  static constexpr std::array bindings{
-      Binding{"zrange", zrange},
-      Binding{"zrangestore", zrangestore},
-      Binding{"zrevrange", zrevrange},
-      Binding{"zrangebyscore", zrangebyscore},
-      Binding{"zrevrangebyscore", zrevrangebyscore},
-      Binding{"zrangebylex", zrangebylex},
-      Binding{"zrevrangebylex", zrevrangebylex},
-      Binding{"zremrangebyrank", remove_range<By::rank>},
-      Binding{"zremrangebyscore", remove_range<By::score>},
-      Binding{"zremrangebylex", remove_range<By::name>},
-      Binding{"zcount", count_range<By::score>},
-      Binding{"zlexcount", count_range<By::name>},
-      Binding{"zrank", zrank},
-      Binding{"zrevrank", zrevrank},
+CommandRows sorted_set_range_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"zcount", count_range<By::score>, 4, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer, "key min max",
+     "The number of members with a score in a range", "O(log M)"},
+    {"zlexcount", count_range<By::name>, 4, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "2.8.9", ReplyShape::integer, "key min max",
+     "The number of members in a range in byte order", "O(log M)"},
+    {"zrange", zrange, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "1.2.0", ReplyShape::scored,
+     "key start stop [BYSCORE|BYLEX] [REV] [LIMIT offset count] [WITHSCORES]",
+     "Members in a range of ranks or scores, or in byte order",
+     "O(log M + C) for the returned members"},
+    {"zrangebylex", zrangebylex, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "2.8.9", ReplyShape::array, "key min max [LIMIT offset count]",
+     "Members in a range in byte order", "O(log M + C) for the returned members"},
+    {"zrangebyscore", zrangebyscore, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "1.0.5", ReplyShape::scored,
+     "key min max [WITHSCORES] [LIMIT offset count]",
+     "Members with a score in a range", "O(log M + C) for the returned members"},
+    {"zrangestore", zrangestore, -5, write | denyoom | on_data,
+     key_range(1, 2, 1, "OW update", "RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::integer,
+     "destination source min max [BYSCORE|BYLEX] [REV] [LIMIT offset count]",
+     "Stores the result of ZRANGE", "O((1 + C) log M) for the members stored",
+     "Replaces the elements that this node has seen in the destination; concurrent elements join "
+     "it."},
+    {"zrank", zrank, -3, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer_or_nil, "key member [WITHSCORE]",
+     "The rank of a member, counted from the lowest score", "O(log M)"},
+    {"zremrangebylex", remove_range<By::name>, 4, write | on_data, one_key("RW delete"),
+     Group::sorted_set, "2.8.9", ReplyShape::integer, "key min max",
+     "Removes members in a range in byte order", "O((1 + C) log M) for the members removed",
+     "Removes the members that this node has seen; a concurrent write survives."},
+    {"zremrangebyrank", remove_range<By::rank>, 4, write | on_data, one_key("RW delete"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer, "key start stop",
+     "Removes members in a range of ranks", "O((1 + C) log M) for the members removed",
+     "Removes the members that this node has seen; a concurrent write survives."},
+    {"zremrangebyscore", remove_range<By::score>, 4, write | on_data, one_key("RW delete"),
+     Group::sorted_set, "1.2.0", ReplyShape::integer, "key min max",
+     "Removes members with a score in a range", "O((1 + C) log M) for the members removed",
+     "Removes the members that this node has seen; a concurrent write survives."},
+    {"zrevrange", zrevrange, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "1.2.0", ReplyShape::scored, "key start stop [WITHSCORES]",
+     "Members in a range of ranks, the highest score first",
+     "O(log M + C) for the returned members"},
+    {"zrevrangebylex", zrevrangebylex, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "2.8.9", ReplyShape::array, "key max min [LIMIT offset count]",
+     "Members in a range in byte order, backwards", "O(log M + C) for the returned members"},
+    {"zrevrangebyscore", zrevrangebyscore, -4, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "2.2.0", ReplyShape::scored,
+     "key max min [WITHSCORES] [LIMIT offset count]",
+     "Members with a score in a range, the highest first", "O(log M + C) for the returned members"},
+    {"zrevrank", zrevrank, -3, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "2.0.0", ReplyShape::integer_or_nil, "key member [WITHSCORE]",
+     "The rank of a member, counted from the highest score", "O(log M)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // Commands on members of sorted sets. A score is a base and the increments over it
 // (merge-rules.md).
-#include <array>
 #include <cmath>
 #include <optional>
 #include <string>
@@ -356,17 +355,75 @@ void bzmpop(Call& call) {
 
 void add_scored(Call& call) { zadd(call); }
 
-std::span<const Binding> sorted_set_commands() {
-  static constexpr std::array bindings{
-      Binding{"zadd", zadd},         Binding{"zincrby", zincrby},
-      Binding{"zrem", zrem},         Binding{"zcard", zcard},
-      Binding{"zscore", zscore},     Binding{"zmscore", zmscore},
-      Binding{"zscan", zscan},       Binding{"zrandmember", zrandmember},
-      Binding{"zpopmin", zpopmin},   Binding{"zpopmax", zpopmax},
-      Binding{"zmpop", zmpop},       Binding{"bzpopmin", bzpopmin},
-      Binding{"bzpopmax", bzpopmax}, Binding{"bzmpop", bzmpop},
+CommandRows sorted_set_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"bzmpop", bzmpop, -5, write | blocking | movablekeys | on_data,
+     found_keys(KeySearch::counted, 2, "RW access delete"),
+     Group::sorted_set, "7.0.0", ReplyShape::scored,
+     "timeout numkeys key [key ...] MIN|MAX [COUNT count]",
+     "ZMPOP that waits for a member", "O(K + C log M) for the members removed",
+     "Both sides of a partition may return the same element; it is gone afterwards."},
+    {"bzpopmax", bzpopmax, -3, write | blocking | fast | on_data,
+     key_range(1, -2, 1, "RW access delete"),
+     Group::sorted_set, "5.0.0", ReplyShape::scored, "key [key ...] timeout",
+     "Removes the member with the highest score, or waits for one",
+     "O(K + log M) for the given keys",
+     "Both sides of a partition may return the same element; it is gone afterwards."},
+    {"bzpopmin", bzpopmin, -3, write | blocking | fast | on_data,
+     key_range(1, -2, 1, "RW access delete"),
+     Group::sorted_set, "5.0.0", ReplyShape::scored, "key [key ...] timeout",
+     "Removes the member with the lowest score, or waits for one",
+     "O(K + log M) for the given keys",
+     "Both sides of a partition may return the same element; it is gone afterwards."},
+    {"zadd", zadd, -4, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::sorted_set, "1.2.0", ReplyShape::mixed,
+     "key [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]",
+     "Adds members with scores, or changes their scores", "O(N log M) for the given members",
+     "The later score is read; with GT the greater one, with LT the smaller. NX and XX go by the "
+     "data of this node."},
+    {"zcard", zcard, 2, readonly | fast | on_data, one_key("RO"),
+     Group::sorted_set, "1.2.0", ReplyShape::integer, "key",
+     "The number of members of a sorted set", "O(1)", "Counts the writes that this node has seen."},
+    {"zincrby", zincrby, 4, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::sorted_set, "1.2.0", ReplyShape::number, "key increment member",
+     "Adds to the score of a member", "O(1)", "Increments of both sides add up."},
+    {"zmpop", zmpop, -4, write | movablekeys | on_data,
+     found_keys(KeySearch::counted, 1, "RW access delete"),
+     Group::sorted_set, "7.0.0", ReplyShape::mixed, "numkeys key [key ...] MIN|MAX [COUNT count]",
+     "Removes the lowest or highest members of the first sorted set that is not empty",
+     "O((1 + C) log M) for the members removed",
+     "Both sides may return the same element; it is gone afterwards."},
+    {"zmscore", zmscore, -3, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::array, "key member [member ...]",
+     "The scores of several members", "O(N) for the given members"},
+    {"zpopmax", zpopmax, -2, write | fast | on_data, one_key("RW access delete"),
+     Group::sorted_set, "5.0.0", ReplyShape::scored, "key [count]",
+     "Removes and returns the members with the highest scores",
+     "O((1 + C) log M) for the members removed",
+     "Both sides may return the same element; it is gone afterwards."},
+    {"zpopmin", zpopmin, -2, write | fast | on_data, one_key("RW access delete"),
+     Group::sorted_set, "5.0.0", ReplyShape::scored, "key [count]",
+     "Removes and returns the members with the lowest scores",
+     "O((1 + C) log M) for the members removed",
+     "Both sides may return the same element; it is gone afterwards."},
+    {"zrandmember", zrandmember, -2, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "6.2.0", ReplyShape::random, "key [count [WITHSCORES]]",
+     "Random members of a sorted set", "O(C) for the returned members"},
+    {"zrem", zrem, -3, write | fast | on_data, one_key("RW delete"),
+     Group::sorted_set, "1.2.0", ReplyShape::integer, "key member [member ...]",
+     "Removes members and returns their number", "O(N log M) for the given members",
+     "Deletes the values that this node has seen; a concurrent write survives."},
+    {"zscan", zscan, -3, readonly | on_data, one_key("RO access"),
+     Group::sorted_set, "2.8.0", ReplyShape::scan, "key cursor [MATCH pattern] [COUNT count]",
+     "The members of a sorted set with their scores, in portions", "O(COUNT)"},
+    {"zscore", zscore, 3, readonly | fast | on_data, one_key("RO access"),
+     Group::sorted_set, "1.2.0", ReplyShape::number_or_nil, "key member",
+     "The score of a member", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

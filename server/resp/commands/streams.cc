@@ -1,6 +1,5 @@
 // Streams: one cell per entry, in the order of IDs (crdt/stream.h).
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <iterator>
 #include <optional>
@@ -13,7 +12,6 @@
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/commands/group_info.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
@@ -355,7 +353,7 @@ std::optional<StreamId> read_after(const Call& call, Object& object, std::size_t
 
 // A client that waits is offered a stream that has changed, and reads only that one, as in Redis.
 void xread(Call& call) {
-  const auto options = stream_read_options(call);
+  const auto options = stream_read_options(call, /*in_group=*/false);
   if (!options) {
     return;
   }
@@ -518,20 +516,61 @@ void xinfo_stream(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> stream_commands() {
-  static constexpr std::array bindings{
-      Binding{"xadd", xadd},
-      Binding{"xdel", xdel},
-      Binding{"xinfo|help", container_help},
-      Binding{"xinfo|stream", xinfo_stream},
-      Binding{"xlen", xlen},
-      Binding{"xrange", xrange},
-      Binding{"xread", xread},
-      Binding{"xrevrange", xrevrange},
-      Binding{"xsetid", xsetid},
-      Binding{"xtrim", xtrim},
+CommandRows stream_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"xadd", xadd, -5, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::stream, "5.0.0", ReplyShape::mixed,
+     "key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] *|id field value [field "
+     "value ...]",
+     "Adds an entry behind all others, and may remove the oldest ones",
+     "O(log N), and O(C) for the removed entries",
+     "Entries of both sides are kept, in the order of their IDs. Two nodes never make the same "
+     "ID."},
+    {"xdel", xdel, -3, write | fast | on_data, one_key("RW delete"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key id [id ...]",
+     "Removes entries by their IDs", "O(log N) for each ID",
+     "Removes the entries that this node has seen."},
+    {"xinfo", nullptr, -2, no_flags, no_keys,
+     Group::stream, "5.0.0", ReplyShape::mixed, "subcommand [argument ...]",
+     "Information about streams", "that of the subcommand"},
+    {"xinfo|help", container_help, 2, loading | stale | on_data, no_keys,
+     Group::stream, "5.0.0", ReplyShape::text, "",
+     "Explains the subcommands", "O(1)"},
+    {"xinfo|stream", xinfo_stream, -3, readonly | on_data, key_range(2, 2, 1, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::map, "key [FULL [COUNT count]]",
+     "Information about a stream; with FULL also its first entries",
+     "O(log N); with FULL O(COUNT), and O(N) for the pending entries",
+     "Shows the entries that this node has seen."},
+    {"xlen", xlen, 2, readonly | fast | on_data, one_key("RO"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key",
+     "The number of entries of a stream", "O(1)", "Counts the writes that this node has seen."},
+    {"xrange", xrange, -4, readonly | on_data, one_key("RO access"),
+     Group::stream, "5.0.0", ReplyShape::array, "key start end [COUNT count]",
+     "The entries in a range of IDs", "O(log N + C) for the returned entries"},
+    {"xread", xread, -4, readonly | blocking | movablekeys | on_data,
+     found_keys(KeySearch::streams, 1, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::mixed,
+     "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+     "The entries behind an ID in each stream, or waits for one",
+     "O(log N + C) for the returned entries",
+     "A client that keeps reading also gets an entry that arrives late, with a lower ID than the "
+     "last one."},
+    {"xrevrange", xrevrange, -4, readonly | on_data, one_key("RO access"),
+     Group::stream, "5.0.0", ReplyShape::array, "key end start [COUNT count]",
+     "The entries in a range of IDs, the last one first", "O(log N + C) for the returned entries"},
+    {"xsetid", xsetid, -3, write | denyoom | fast | on_data, one_key("RW update"),
+     Group::stream, "5.0.0", ReplyShape::ok,
+     "key last-id [ENTRIESADDED entries_added] [MAXDELETEDID max_deleted_entry_id]",
+     "Sets the last ID of a stream", "O(log N)", "The greater ID of both sides holds."},
+    {"xtrim", xtrim, -4, write | on_data, one_key("RW delete"),
+     Group::stream, "5.0.0", ReplyShape::integer, "key MAXLEN|MINID [=|~] threshold [LIMIT count]",
+     "Removes the oldest entries", "O(C log N) for the removed entries",
+     "Removes the entries that this node has seen."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // Strings and counters: an object with a register and the increments over it.
 #include <algorithm>
-#include <array>
 #include <cmath>
 #include <limits>
 #include <optional>
@@ -16,7 +15,6 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
 #include "server/resp/server.h"
-#include "server/resp/table/value_test.h"
 #include "server/resp/values/expire_time.h"
 #include "wire/text/hex.h"
 
@@ -152,6 +150,23 @@ void digest(Call& call) {
   }
 }
 
+// A condition of SET and DELEX on the present value of a key.
+struct ValueTest {
+  bool wants_equal = true;
+  bool is_of_digest = false;
+};
+
+// IFEQ, IFNE, IFDEQ or IFDNE; nullopt for any other word.
+std::optional<ValueTest> value_test(std::string_view word) {
+  if (is_word(word, "IFEQ") || is_word(word, "IFNE")) {
+    return ValueTest{.wants_equal = is_word(word, "IFEQ")};
+  }
+  if (is_word(word, "IFDEQ") || is_word(word, "IFDNE")) {
+    return ValueTest{.wants_equal = is_word(word, "IFDEQ"), .is_of_digest = true};
+  }
+  return std::nullopt;
+}
+
 // Compares a string that exists with `operand`. nullopt after an error, which is answered.
 std::optional<bool> passes_test(const Call& call, const Object& object, ValueTest test,
                                 std::string_view operand) {
@@ -232,6 +247,14 @@ void store(const Call& call, Object& object, std::size_t key, const SetOptions& 
   }
 }
 
+std::string_view set_key_flags(Args args) {
+  const auto options = args.subspan(std::min<std::size_t>(args.size(), 3));
+  const auto reads = [](std::string_view word) {
+    return is_word(word, "GET") || value_test(word).has_value();
+  };
+  return std::ranges::any_of(options, reads) ? "RW access update" : "OW update";
+}
+
 void set(Call& call) {
   const auto options = set_options(call, 3, true);
   if (!options) {
@@ -304,6 +327,10 @@ void erase_and_reply(const Call& call, Object& object, std::optional<bool> erase
     }
     call.reply.integer(*erases ? 1 : 0);
   }
+}
+
+std::string_view delex_key_flags(Args args) {
+  return args.size() > 2 ? "RW access delete" : "RM delete";
 }
 
 void delex(Call& call) {
@@ -557,35 +584,126 @@ void incrbyfloat(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> string_commands() {
-  static constexpr std::array bindings{
-      Binding{"get", get},
-      Binding{"set", set},
-      Binding{"setnx", setnx},
-      Binding{"setex", setex},
-      Binding{"psetex", psetex},
-      Binding{"getset", getset},
-      Binding{"getdel", getdel},
-      Binding{"getex", getex},
-      Binding{"mget", mget},
-      Binding{"mset", mset},
-      Binding{"msetnx", msetnx},
-      Binding{"msetex", msetex},
-      Binding{"delex", delex},
-      Binding{"delifeq", delifeq},
-      Binding{"digest", digest},
-      Binding{"append", append},
-      Binding{"strlen", strlen_},
-      Binding{"getrange", getrange},
-      Binding{"substr", getrange},
-      Binding{"setrange", setrange},
-      Binding{"incr", incr},
-      Binding{"decr", decr},
-      Binding{"incrby", incrby},
-      Binding{"decrby", decrby},
-      Binding{"incrbyfloat", incrbyfloat},
+CommandRows string_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"get", get, 2, readonly | fast | on_data, one_key("RO access"),
+     Group::string, "1.0.0", ReplyShape::bulk_or_nil, "key",
+     "The value of a key", "O(1)"},
+    {"set", set, -3, write | denyoom | on_data,
+     one_key("RW access update variable_flags", set_key_flags),
+     Group::string, "1.0.0", ReplyShape::mixed,
+     "key value [NX|XX|IFEQ value|IFNE value|IFDEQ digest|IFDNE digest] [GET] [EX seconds|PX "
+     "milliseconds|EXAT unix-seconds|PXAT unix-milliseconds|KEEPTTL]",
+     "Sets the value of a key, of whatever type it was", "O(1)",
+     "The later of two concurrent values is read. Both are kept until a write that has seen them."},
+    {"setnx", setnx, 3, write | denyoom | fast | on_data, one_key("OW insert"),
+     Group::string, "1.0.0", ReplyShape::integer, "key value",
+     "Sets the value of a key that does not exist", "O(1)",
+     "Both sides may report that the key did not exist; the later value is read. A lock needs a "
+     "strong key."},
+    {"setex", setex, 4, write | denyoom | on_data, one_key("OW update"),
+     Group::string, "2.0.0", ReplyShape::ok, "key seconds value",
+     "Sets a value that expires after some seconds", "O(1)",
+     "The later of two concurrent values is read. Both are kept until a write that has seen them."},
+    {"psetex", psetex, 4, write | denyoom | on_data, one_key("OW update"),
+     Group::string, "2.6.0", ReplyShape::ok, "key milliseconds value",
+     "Sets a value that expires after some milliseconds", "O(1)",
+     "The later of two concurrent values is read. Both are kept until a write that has seen them."},
+    {"getset", getset, 3, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "1.0.0", ReplyShape::bulk_or_nil, "key value",
+     "Sets a value and returns the old one", "O(1)",
+     "The later of two concurrent values is read. Both are kept until a write that has seen them."},
+    {"getdel", getdel, 2, write | fast | on_data, one_key("RW access delete"),
+     Group::string, "6.2.0", ReplyShape::bulk_or_nil, "key",
+     "Returns the value of a key and deletes the key", "O(1)",
+     "Both sides may return the value. It is gone afterwards, unless a write had not seen the "
+     "delete."},
+    {"getex", getex, -2, write | fast | on_data, one_key("RW access update"),
+     Group::string, "6.2.0", ReplyShape::bulk_or_nil,
+     "key [EX seconds|PX milliseconds|EXAT unix-seconds|PXAT unix-milliseconds|PERSIST]",
+     "Returns the value of a key and changes its TTL", "O(1)", "The later expiry holds."},
+    {"mget", mget, -2, readonly | fast | on_data, key_range(1, -1, 1, "RO access"),
+     Group::string, "1.0.0", ReplyShape::array, "key [key ...]",
+     "The values of several keys", "O(N) for the given keys"},
+    {"mset", mset, -3, write | denyoom | on_data | one_entry, key_range(1, -1, 2, "OW update"),
+     Group::string, "1.0.1", ReplyShape::ok, "key value [key value ...]",
+     "Sets several keys at once", "O(N) for the given keys",
+     "The later of two concurrent values is read. Both are kept until a write that has seen them."},
+    {"msetnx", msetnx, -3, write | denyoom | on_data | one_entry, key_range(1, -1, 2, "OW insert"),
+     Group::string, "1.0.1", ReplyShape::integer, "key value [key value ...]",
+     "Sets several keys at once, or none if one of them exists", "O(N) for the given keys",
+     "Both sides may report that the key did not exist; the later value is read. A lock needs a "
+     "strong key."},
+    {"msetex", msetex, -4, write | denyoom | movablekeys | on_data | one_entry,
+     found_keys(KeySearch::counted_pairs, 1, "OW update"),
+     Group::string, "8.4.0", ReplyShape::integer,
+     "numkeys key value [key value ...] [NX|XX] [EX seconds|PX milliseconds|EXAT "
+     "unix-seconds|PXAT unix-milliseconds|KEEPTTL]",
+     "Sets several keys at once, with one TTL", "O(N) for the given keys",
+     "The later of two concurrent values is read. NX and XX see only this node's writes."},
+    {"delex", delex, -2, write | fast | on_data,
+     one_key("RW delete variable_flags", delex_key_flags),
+     Group::string, "8.4.0", ReplyShape::integer,
+     "key [IFEQ value|IFNE value|IFDEQ digest|IFDNE digest]",
+     "Deletes a key if its value meets a condition",
+     "O(1); with a condition O(N) for the bytes of the value",
+     "Compares with the value that this node has seen. A lock needs a strong key."},
+    {"delifeq", delifeq, 3, write | fast | on_data, one_key("RW access delete"),
+     Group::string, "9.0.0", ReplyShape::integer, "key value",
+     "Deletes a key if it has this value", "O(N) for the bytes of the value",
+     "Compares with the value that this node has seen. A lock needs a strong key."},
+    {"digest", digest, 2, readonly | fast | on_data, one_key("RO access"),
+     Group::string, "8.4.0", ReplyShape::bulk_or_nil, "key",
+     "The XXH3 hash of a value, for IFDEQ and IFDNE", "O(N) for the bytes of the value"},
+    {"append", append, 3, write | denyoom | fast | on_data, one_key("RW insert"),
+     Group::string, "2.0.0", ReplyShape::integer, "key value",
+     "Appends bytes to a value", "O(N) for the bytes of the value",
+     "Writes the whole value: of two concurrent ones the later is read, and their bytes do not "
+     "merge."},
+    {"strlen", strlen_, 2, readonly | fast | on_data, one_key("RO"),
+     Group::string, "2.2.0", ReplyShape::integer, "key",
+     "The number of bytes in a value", "O(N) for the bytes of the value"},
+    {"getrange", getrange, 4, readonly | on_data, one_key("RO access"),
+     Group::string, "2.4.0", ReplyShape::bulk, "key start end",
+     "A range of bytes of a value", "O(N) for the bytes of the value"},
+    {"setrange", setrange, 4, write | denyoom | on_data, one_key("RW update"),
+     Group::string, "2.2.0", ReplyShape::integer, "key offset value",
+     "Overwrites bytes of a value from an offset", "O(N) for the bytes of the value",
+     "Writes the whole value: of two concurrent ones the later is read, and their bytes do not "
+     "merge."},
+    {"substr", getrange, 4, readonly | on_data, one_key("RO access"),
+     Group::string, "1.0.0", ReplyShape::bulk, "key start end",
+     "The old name of GETRANGE", "O(N) for the bytes of the value"},
+    {"incr", incr, 2, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "1.0.0", ReplyShape::integer, "key",
+     "Adds 1 to a number", "O(1)",
+     "Increments of both sides add up. The reply is the sum that this node has seen, so two "
+     "nodes may return the same number."},
+    {"decr", decr, 2, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "1.0.0", ReplyShape::integer, "key",
+     "Subtracts 1 from a number", "O(1)",
+     "Increments of both sides add up. The reply is the sum that this node has seen, so two "
+     "nodes may return the same number."},
+    {"incrby", incrby, 3, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "1.0.0", ReplyShape::integer, "key increment",
+     "Adds an integer to a number", "O(1)",
+     "Increments of both sides add up. The reply is the sum that this node has seen, so two "
+     "nodes may return the same number."},
+    {"decrby", decrby, 3, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "1.0.0", ReplyShape::integer, "key decrement",
+     "Subtracts an integer from a number", "O(1)",
+     "Increments of both sides add up. The reply is the sum that this node has seen, so two "
+     "nodes may return the same number."},
+    {"incrbyfloat", incrbyfloat, 3, write | denyoom | fast | on_data, one_key("RW access update"),
+     Group::string, "2.6.0", ReplyShape::number, "key increment",
+     "Adds a decimal number to a number", "O(1)",
+     "Increments of both sides add up. The reply is the sum that this node has seen, so two "
+     "nodes may return the same number."},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

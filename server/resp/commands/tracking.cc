@@ -1,6 +1,5 @@
 // CLIENT TRACKING: a client keeps values that it has read, and hears when they change.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -219,14 +218,27 @@ void trackinginfo(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> tracking_commands() {
-  static constexpr std::array bindings{
-      Binding{"client|tracking", tracking},
-      Binding{"client|caching", caching},
-      Binding{"client|getredir", getredir},
-      Binding{"client|trackinginfo", trackinginfo},
+CommandRows tracking_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"client|caching", caching, 3, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.0.0", ReplyShape::ok, "YES|NO",
+     "Whether the keys of the next command or transaction are tracked", "O(1)"},
+    {"client|getredir", getredir, 2, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.0.0", ReplyShape::integer, "",
+     "The client that gets the messages about changed keys", "O(1)"},
+    {"client|tracking", tracking, -3, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.0.0", ReplyShape::ok,
+     "ON|OFF [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] "
+     "[NOLOOP]",
+     "Notifies this connection when a key that it has read changes, here or on any node", "O(1)"},
+    {"client|trackinginfo", trackinginfo, 2, noscript | loading | stale | keeps_context, no_keys,
+     Group::connection, "6.2.0", ReplyShape::map, "",
+     "How this connection is tracked", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

@@ -1,6 +1,5 @@
 // MULTI, EXEC and WATCH. The commands form one entry, which becomes visible as a whole on every
 // node (R1.3).
-#include <array>
 
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
@@ -65,12 +64,34 @@ void unwatch(Call& call) {
 
 }  // namespace
 
-std::span<const Binding> transaction_commands() {
-  static constexpr std::array bindings{
-      Binding{"multi", multi}, Binding{"exec", exec},       Binding{"discard", discard},
-      Binding{"watch", watch}, Binding{"unwatch", unwatch},
+CommandRows transaction_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"multi", multi, 1, noscript | loading | stale | fast | allow_busy | never_queued |
+     starts_multi, no_keys,
+     Group::transactions, "1.2.0", ReplyShape::ok, "",
+     "Begins a transaction: queues the following commands", "O(1)"},
+    {"exec", exec, 1, noscript | loading | stale | skip_slowlog | never_queued | runs_queue,
+     no_keys,
+     Group::transactions, "1.2.0", ReplyShape::mixed, "",
+     "Runs the queued commands, or none if a watched key has changed",
+     "the sum of the queued commands", "All writes become visible at once on every other node."},
+    {"discard", discard, 1, noscript | loading | stale | fast | allow_busy | never_queued, no_keys,
+     Group::transactions, "2.0.0", ReplyShape::ok, "",
+     "Discards the queued commands", "O(1)"},
+    {"watch", watch, -2, noscript | loading | stale | fast | allow_busy | never_queued |
+     watches_keys, key_range(1, -1, 1, "RO"),
+     Group::transactions, "2.2.0", ReplyShape::ok, "key [key ...]",
+     "Lets the next EXEC fail if one of these keys changes", "O(N) for the given keys",
+     "Protects from writes that this node sees before EXEC, not from writes on the other side of "
+     "a partition."},
+    {"unwatch", unwatch, 1, noscript | loading | stale | fast | allow_busy, no_keys,
+     Group::transactions, "2.2.0", ReplyShape::ok, "",
+     "Ends the watch of all keys", "O(N) for the watched keys"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

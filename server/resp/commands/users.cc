@@ -1,6 +1,5 @@
 // ACL: the users of the cluster and their permissions.
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,7 +8,6 @@
 #include "crdt/string.h"
 #include "server/resp/access/user_changes.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/help.h"
 #include "server/resp/session/session.h"
 #include "server/resp/users_file.h"
 
@@ -280,16 +278,12 @@ void dryrun(Call& call) {
     return;
   }
   const auto args = call.args.subspan(3);
-  const Registry& registry = call.server.registry();
-  const Command* command = registry.find(args[0]);
-  if (command != nullptr && !command->info->subcommands.empty() && args.size() > 1) {
-    command = registry.find_subcommand(*command, args[1]);
-  }
+  const CommandInfo* const command = command_of(args);
   if (command == nullptr) {
     call.reply.error("ERR Command " + quoted_name(args[0]) + " not found");
     return;
   }
-  const CommandInfo& info = *command->info;
+  const CommandInfo& info = *command;
   if (!info.takes(args.size())) {
     call.reply.error("ERR wrong number of arguments for '" + std::string(info.name) + "' command");
     return;
@@ -389,19 +383,62 @@ void show_denials(Call& call) {
   }
 }
 
+// Any rule may hold a password.
+bool is_setuser_secret(Args /*args*/, std::size_t i) { return i > 1; }
+
 }  // namespace
 
-std::span<const Binding> user_commands() {
-  static constexpr std::array bindings{
-      Binding{"acl|cat", list_categories}, Binding{"acl|deluser", deluser},
-      Binding{"acl|dryrun", dryrun},       Binding{"acl|genpass", genpass},
-      Binding{"acl|getuser", getuser},     Binding{"acl|help", container_help},
-      Binding{"acl|list", list_users},     Binding{"acl|load", load_users},
-      Binding{"acl|log", show_denials},    Binding{"acl|save", save_users},
-      Binding{"acl|setuser", setuser},     Binding{"acl|users", name_users},
-      Binding{"acl|whoami", whoami},
+CommandRows user_commands() {
+  using enum CommandFlag;
+  // clang-format off
+  static constexpr CommandInfo rows[] = {
+    {"acl", nullptr, -2, no_flags, no_keys,
+     Group::server, "6.0.0", ReplyShape::mixed, "subcommand ...",
+     "Users and their permissions", "that of the subcommand"},
+    {"acl|cat", list_categories, -2, noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::set, "[category]",
+     "The categories of commands, or the commands of one", "O(N) for the commands"},
+    {"acl|deluser", deluser, -3, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::integer, "username [username ...]",
+     "Removes users on all nodes, and ends their connections", "O(N) for all users",
+     "A removed user stays removed, whatever another node grants meanwhile."},
+    {"acl|dryrun", dryrun, -4, admin | noscript | loading | stale, no_keys,
+     Group::server, "7.0.0", ReplyShape::mixed, "username command [argument ...]",
+     "Whether a user may run a command", "O(N) for the rules of the user"},
+    {"acl|genpass", genpass, -2, noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::bulk, "[bits]",
+     "A random password", "O(1)"},
+    {"acl|getuser", getuser, 3, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::map, "username",
+     "The passwords and permissions of a user", "O(N) for the rules of the user"},
+    {"acl|help", container_help, 2, loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::array, "",
+     "Help on ACL", "O(1)"},
+    {"acl|list", list_users, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::array, "",
+     "All users as lines of a users file", "O(N) for all users"},
+    {"acl|load", load_users, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::ok, "",
+     "Makes the users of the cluster those of the file of kvd --acl-file", "O(N) for all users"},
+    {"acl|log", show_denials, -2, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::mixed, "[count|RESET]",
+     "The latest refused commands and logins at this node", "O(N) for the returned entries"},
+    {"acl|save", save_users, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::ok, "",
+     "Writes all users to the file of kvd --acl-file", "O(N) for all users"},
+    {"acl|setuser", setuser, -3, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::ok, "username [rule [rule ...]]",
+     "Creates or changes a user, on all nodes", "O(N) for all users",
+     "Of concurrent changes only permissions that all of them grant hold.", is_setuser_secret},
+    {"acl|users", name_users, 2, admin | noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::array, "",
+     "The names of all users", "O(N) for all users"},
+    {"acl|whoami", whoami, 2, noscript | loading | stale, no_keys,
+     Group::server, "6.0.0", ReplyShape::bulk, "",
+     "The user of this connection", "O(1)"},
   };
-  return bindings;
+  // clang-format on
+  return rows;
 }
 
 }  // namespace starling::resp

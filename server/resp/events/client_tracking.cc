@@ -119,7 +119,8 @@ bool ClientTracking::wants_reads(const Session& session) {
 void ClientTracking::remember(const Session& session, const Call& call, bool is_forwarded) {
   // A script's commands are remembered one by one. If it runs at the leader, its KEYS are, because
   // a leader of version 0.3.0 does not name the keys that it has read.
-  const bool reads = runs_scripts(call.info) ? is_forwarded : call.info.has(flag::readonly);
+  const bool reads =
+      call.info.has(flag::runs_script) ? is_forwarded : call.info.has(flag::readonly);
   if (!wants_reads(session) || !reads) {
     return;
   }

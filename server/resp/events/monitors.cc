@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "server/resp/access/secret_arguments.h"
 #include "server/resp/call.h"
 #include "server/resp/scripting/scripts.h"
 #include "server/resp/session/session.h"
@@ -43,7 +42,7 @@ void Monitors::leave(const Session& session) { sessions_.erase(session.id()); }
 std::string Monitors::line(const Call& call, std::uint64_t unix_ms, std::string_view from) {
   // Scripts have the flag in Redis because it shows them earlier, before their commands.
   if (call.info.has(flag::admin) ||
-      (call.info.has(flag::skip_monitor) && !runs_scripts(call.info))) {
+      (call.info.has(flag::skip_monitor) && !call.info.has(flag::runs_script))) {
     return {};
   }
   std::array<char, 64> time{};
@@ -58,7 +57,7 @@ std::string Monitors::line(const Call& call, std::uint64_t unix_ms, std::string_
       line += "...";
       break;
     }
-    put_quoted(line, is_secret(call.info, call.args, i) ? redacted : call[i].substr(0, left));
+    put_quoted(line, loggable(call.info, call.args, i).substr(0, left));
   }
   return line + "\r\n";
 }

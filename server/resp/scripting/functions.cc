@@ -359,7 +359,7 @@ void Functions::stats(Call& call) {
     return;
   }
   const auto& running = server_.scripts().cooperative();
-  if (running && !running->call.info.name.starts_with("fcall")) {
+  if (running && !running->call.info.has(flag::by_function)) {
     call.reply.error(server_.scripts().busy());
     return;
   }

@@ -35,14 +35,13 @@ std::uint64_t ScriptHost::now_us() const { return call_.server.backend().now().m
 const std::string* ScriptHost::call(scripts::Words args) {
   reply_.clear();
   writer_.limit(call_.server.options().max_reply_bytes);
-  const Command* const command = call_.server.registry().find(args);
+  const CommandInfo* const command = command_of(args);
   if (const std::string_view problem = refusal(command, args); !problem.empty()) {
     writer_.error(problem);
-    call_.session.effects().script_output().count_rejection(
-        command != nullptr ? command->info : nullptr, problem);
+    call_.session.effects().script_output().count_rejection(command, problem);
     return &reply_;
   }
-  if (command->info->has(flag::write)) {
+  if (command->has(flag::write)) {
     ignores_bound_ = true;  // as in Redis, a script that has begun to write may finish
     if (cooperative_) {
       cooperative_->wrote = true;
@@ -110,34 +109,32 @@ scripts::Host::Next ScriptHost::yield() {
   return Next::go_on;
 }
 
-std::string_view ScriptHost::refusal(const Command* command, scripts::Words args) const {
+std::string_view ScriptHost::refusal(const CommandInfo* command, scripts::Words args) const {
   if (command == nullptr) {
     return "ERR Unknown Redis command called from script";
   }
-  if (!command->info->takes(args.size()) || command->run == nullptr) {
+  if (!command->takes(args.size()) || command->run == nullptr) {
     return "ERR Wrong number of args calling Redis command from script";
   }
-  if (command->info->has(flag::noscript)) {
+  if (command->has(flag::noscript)) {
     return "ERR This Redis command is not allowed from script";
   }
-  if (reads_only_ && writes_or_publishes(*command->info)) {
+  if (reads_only_ && writes_or_publishes(*command)) {
     return "ERR Write commands are not allowed from read-only scripts.";
   }
-  if (!ignores_bound_ && command->info->has(flag::denyoom) &&
+  if (!ignores_bound_ && command->has(flag::denyoom) &&
       call_.server.backend().replica().is_data_full()) {
     return oom_error;
   }
-  return script_denial(call_.session, *command->info, args);
+  return script_denial(call_.session, *command, args);
 }
 
-bool ScriptHost::has_command(scripts::Words args) const {
-  return call_.server.registry().find(args) != nullptr;
-}
+bool ScriptHost::has_command(scripts::Words args) const { return command_of(args) != nullptr; }
 
 bool ScriptHost::may_call(scripts::Words args) const {
-  const Command* const command = call_.server.registry().find(args);
+  const CommandInfo* const command = command_of(args);
   return command != nullptr &&
-         call_.session.auth().user()->check(*command->info, args).denial == Denial::none;
+         call_.session.auth().user()->check(*command, args).denial == Denial::none;
 }
 
 }  // namespace starling::resp

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "server/replica/base/yielder.h"
-#include "server/resp/table/registry.h"
+#include "server/resp/call.h"
 #include "server/scripts/host.h"
 
 namespace starling::resp {
@@ -14,8 +14,7 @@ namespace starling::resp {
 // True for the commands that neither a read-only script nor a client during CLIENT PAUSE WRITE may
 // run. In Redis, PFCOUNT writes its result into the key.
 [[nodiscard]] inline bool writes_or_publishes(const CommandInfo& info) {
-  return info.has(flag::write) || info.name == "publish" || info.name == "spublish" ||
-         info.name == "pfcount";
+  return info.has_any(flag::write | flag::may_replicate);
 }
 
 // A script that runs cooperatively, because it takes long. Other clients read while it pauses.
@@ -57,7 +56,7 @@ class ScriptHost final : public scripts::Host {
   [[nodiscard]] bool restart_cooperatively();
   [[nodiscard]] Next yield();
   // Returns Redis's error text if the script may not run the command; else empty.
-  [[nodiscard]] std::string_view refusal(const Command* command, scripts::Words words) const;
+  [[nodiscard]] std::string_view refusal(const CommandInfo* command, scripts::Words words) const;
 
   Call& call_;
   std::optional<CooperativeScript>& cooperative_;

@@ -165,7 +165,7 @@ void Scripts::eval_sha(Call& call) {
 }
 
 bool Scripts::declares_no_writes(const Call& call) {
-  const auto text = call.info.name.starts_with("evalsha")
+  const auto text = call.info.has(flag::by_digest)
                         ? InternalTexts(*call.tx, InternalTexts::scripts).get(lower(call[1]))
                         : std::optional<std::string>(call[1]);
   const auto head = scripts::script_head(text.value_or(""));
@@ -204,8 +204,7 @@ void Scripts::flush(Call& call) {
   call.reply.ok();
 }
 
-void Scripts::kill(Call& call) {
-  const bool kills_function = call.info.name.starts_with("function");
+void Scripts::kill(Call& call, bool kills_function) {
   if (!cooperative_) {
     call.reply.error("NOTBUSY No scripts in execution right now.");
   } else if (cooperative_->wrote) {
@@ -221,7 +220,7 @@ void Scripts::kill(Call& call) {
   }
 }
 
-bool Scripts::runs_function() const { return cooperative_->call.info.name.starts_with("fcall"); }
+bool Scripts::runs_function() const { return cooperative_->call.info.has(flag::by_function); }
 
 std::string_view Scripts::busy() const {
   return runs_function()

@@ -16,19 +16,9 @@
 
 namespace starling::resp {
 
-// True for the commands that write to InternalTexts, though Redis has no write flag for them.
-[[nodiscard]] inline bool changes_scripts(const CommandInfo& info) {
-  return info.name == "script|load" || info.name == "script|flush";
-}
-
-// EVAL, EVALSHA, FCALL and their read-only forms: commands that run other commands.
-[[nodiscard]] inline bool runs_scripts(const CommandInfo& info) {
-  return info.name.starts_with("eval") || info.name.starts_with("fcall");
-}
-
-// True unless the name of the command rules out writes and messages.
+// True unless the flags of the command rule out writes and messages.
 [[nodiscard]] inline bool may_write(const CommandInfo& info) {
-  return writes_or_publishes(info) || (runs_scripts(info) && !info.has(flag::readonly));
+  return writes_or_publishes(info) || (info.has(flag::runs_script) && !info.has(flag::readonly));
 }
 
 // A script runs on the main thread like any command, and its writes become one entry. After 5 ms it
@@ -48,7 +38,7 @@ class Scripts {
   void load(Call& call);
   void exists(Call& call);
   void flush(Call& call);
-  void kill(Call& call);
+  void kill(Call& call, bool kills_function);
 
   // True if the script that EVAL or EVALSHA names has the flag no-writes. Compiles nothing, so a
   // cooperative script may be running.

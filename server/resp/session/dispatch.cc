@@ -14,24 +14,13 @@
 namespace starling::resp {
 namespace {
 
-bool runs_while_subscribed(std::string_view name) {
-  return name == "ping" || name == "subscribe" || name == "unsubscribe" || name == "psubscribe" ||
-         name == "punsubscribe" || name == "ssubscribe" || name == "sunsubscribe" ||
-         name == "quit" || name == "reset";
-}
-
-bool runs_within_multi(std::string_view name) {
-  return name == "exec" || name == "discard" || name == "multi" || name == "watch" ||
-         name == "quit" || name == "reset";
-}
-
 void count_rejected(Session& session, const CommandInfo& info) {
   ++session.server().statistics().commands[&info].rejected;
 }
 
 // Answers the error and aborts the transaction. A rejected EXEC ends the transaction.
 void reject_command(Session& session, const CommandInfo& info, const std::string& error) {
-  if (info.name == "exec") {
+  if (info.has(flag::runs_queue)) {
     session.reply().error("EXECABORT Transaction discarded because of: " + error);
     session.multi().reset();
   } else {
@@ -41,15 +30,14 @@ void reject_command(Session& session, const CommandInfo& info, const std::string
 }
 
 // Answers the error and returns null if the request is no valid call of a command.
-const Command* resolve_command(Session& session, Args args) {
-  const Registry& registry = session.server().registry();
-  const Command* command = registry.find(args[0]);
+const CommandInfo* resolve_command(Session& session, Args args) {
+  const CommandInfo* command = find_command(args[0]);
   if (command == nullptr) {
     session.reply().error(refusal_of(args).value_or(unknown_command(args)));
     return nullptr;
   }
-  if (const CommandInfo& parent = *command->info; !parent.subcommands.empty() && args.size() > 1) {
-    command = registry.find_subcommand(*command, args[1]);
+  if (const CommandInfo& parent = *command; !parent.subcommands.empty() && args.size() > 1) {
+    command = find_subcommand(*command, args[1]);
     if (command == nullptr) {
       session.reply().error(refusal_of(args).value_or("ERR unknown subcommand " + quoted(args[1]) +
                                                       ". Try " + upper_case(parent.name) +
@@ -57,11 +45,11 @@ const Command* resolve_command(Session& session, Args args) {
       return nullptr;
     }
   }
-  const CommandInfo& info = *command->info;
+  const CommandInfo& info = *command;
   if (!info.takes(args.size()) || command->run == nullptr) {
     const std::string why =
         "wrong number of arguments for '" + std::string(info.name) + "' command";
-    reject_command(session, info, info.name == "exec" ? why : "ERR " + why);
+    reject_command(session, info, info.has(flag::runs_queue) ? why : "ERR " + why);
   } else if (const auto problem = overlong_key(info, args)) {
     session.reply().error(*problem);
   } else {
@@ -77,8 +65,8 @@ bool script_declares_no_writes(Session& session, const CommandInfo& info, Args a
   bool declares = false;
   const auto check = [&](replica::Transaction& transaction) {
     Call call{server, session, info, args, session.reply(), &transaction, session.db};
-    declares = info.name.starts_with("fcall") ? server.functions().declares_no_writes(call)
-                                              : Scripts::declares_no_writes(call);
+    declares = info.has(flag::by_function) ? server.functions().declares_no_writes(call)
+                                           : Scripts::declares_no_writes(call);
   };
   (void)server.backend().replica().run(check, {}, session.request().now());
   return declares;
@@ -86,12 +74,13 @@ bool script_declares_no_writes(Session& session, const CommandInfo& info, Args a
 
 // True if CLIENT PAUSE … WRITE delays the command.
 bool counts_as_write(Session& session, const CommandInfo& info, Args args) {
-  if (info.name == "exec" && session.multi().is_open()) {
+  if (info.has(flag::runs_queue) && session.multi().is_open()) {
     return std::ranges::any_of(session.multi().commands(), [&](const QueuedCommand& queued) {
-      return counts_as_write(session, *queued.command->info, views(queued.args));
+      return counts_as_write(session, *queued.command, views(queued.args));
     });
   }
-  return may_write(info) && !(runs_scripts(info) && script_declares_no_writes(session, info, args));
+  return may_write(info) &&
+         !(info.has(flag::runs_script) && script_declares_no_writes(session, info, args));
 }
 
 // ---------------------------------------------------------------- admission
@@ -115,7 +104,7 @@ bool passes_permissions(Session& session, const CommandInfo& info, Args args) {
 
 bool passes_subscriber_mode(Session& session, const CommandInfo& info) {
   if (!session.subscriptions().any() || session.protocol() != Protocol::resp2 ||
-      runs_while_subscribed(info.name)) {
+      info.has(flag::allow_subscribed)) {
     return true;
   }
   session.reply().error(
@@ -158,17 +147,17 @@ bool passes_redirection(Session& session, const CommandInfo& info, Args args) {
   if (!error.empty()) {
     count_rejected(session, info);
     session.reply().error(error);
-    info.name == "exec" ? session.multi().reset() : session.multi().abort();
+    info.has(flag::runs_queue) ? session.multi().reset() : session.multi().abort();
   }
   return error.empty() && !session.is_blocked();
 }
 
 bool passes_data_bound(Session& session, const CommandInfo& info) {
   const auto adds_data = [](const QueuedCommand& queued) {
-    return queued.command->info->has(flag::denyoom);
+    return queued.command->has(flag::denyoom);
   };
   const MultiState& multi = session.multi();
-  const bool adds = info.has(flag::denyoom) || (multi.is_open() && info.name == "exec" &&
+  const bool adds = info.has(flag::denyoom) || (multi.is_open() && info.has(flag::runs_queue) &&
                                                 std::ranges::any_of(multi.commands(), adds_data));
   if (!adds || !session.server().backend().replica().is_data_full()) {
     return true;
@@ -180,30 +169,29 @@ bool passes_data_bound(Session& session, const CommandInfo& info) {
 
 // Never sheds a transaction, because a part of it would be wrong, or a muted client, which would
 // not see the error. Scripts and blocking commands are served, too: their clients expect to wait.
-bool passes_load_shedding(Session& session, const Command& command) {
-  const CommandInfo& info = *command.info;
+bool passes_load_shedding(Session& session, const CommandInfo& command) {
   if ((!session.load().is_shed() && !session.are_replies_lost()) || session.multi().is_open() ||
-      runs_scripts(info)) {
+      command.has(flag::runs_script)) {
     return true;
   }
-  if (session.are_replies_lost() && info.has(flag::readonly)) {
+  if (session.are_replies_lost() && command.has(flag::readonly)) {
     return false;  // nobody would get the reply
   }
-  const bool may_shed = session.load().is_shed() && command.on_data && takes_keys(info) &&
-                        !info.has(flag::blocking) && !session.replies().is_muted();
+  const bool may_shed = session.load().is_shed() && command.has(flag::on_data) &&
+                        takes_keys(command) && !command.has(flag::blocking) &&
+                        !session.replies().is_muted();
   if (!may_shed || !session.load().refuses(session.request().queue_delay_us())) {
     return true;
   }
-  count_rejected(session, info);
+  count_rejected(session, command);
   session.reply().error("TRYAGAIN this node gets more requests than it can serve; retry later");
   return false;
 }
 
-bool admit_command(Session& session, const Command& command, Args args) {
-  const CommandInfo& info = *command.info;
-  return passes_permissions(session, info, args) && passes_subscriber_mode(session, info) &&
-         passes_pause(session, info, args) && passes_busy_script(session, info) &&
-         passes_redirection(session, info, args) && passes_data_bound(session, info) &&
+bool admit_command(Session& session, const CommandInfo& command, Args args) {
+  return passes_permissions(session, command, args) && passes_subscriber_mode(session, command) &&
+         passes_pause(session, command, args) && passes_busy_script(session, command) &&
+         passes_redirection(session, command, args) && passes_data_bound(session, command) &&
          passes_load_shedding(session, command);
 }
 
@@ -211,7 +199,7 @@ bool admit_command(Session& session, const Command& command, Args args) {
 
 void dispatch(Session& session, Args args) {
   MultiState& multi = session.multi();
-  const Command* command = resolve_command(session, args);
+  const CommandInfo* command = resolve_command(session, args);
   if (command == nullptr) {
     if (multi.is_open()) {
       multi.abort();
@@ -220,7 +208,7 @@ void dispatch(Session& session, Args args) {
     }
     return;
   }
-  session.request().set_command(*command->info);
+  session.request().set_command(*command);
   Forwarding& forwarding = session.forwarding();
   // The leader may have run it already, so nothing here may refuse it.
   if (forwarding.is_active() && forwarding.advance(*command, args)) [[unlikely]] {
@@ -229,7 +217,7 @@ void dispatch(Session& session, Args args) {
   if (!admit_command(session, *command, args)) {
     return;
   }
-  if (multi.is_open() && !runs_within_multi(command->info->name)) {
+  if (multi.is_open() && !command->has(flag::never_queued)) {
     multi.enqueue(*command, args, session.reply());
   } else {
     session.executor().run(*command, args);

@@ -1,7 +1,6 @@
 #include "server/resp/session/executor.h"
 
 #include <algorithm>
-#include <array>
 #include <functional>
 #include <utility>
 
@@ -19,21 +18,17 @@ namespace {
 
 // True for commands such as BLPOP. XREAD and XREADGROUP wait only if the client asks for it.
 bool may_wait(const CommandInfo& info, Args args) {
-  const auto has = [&](std::string_view wanted) {
-    return std::ranges::any_of(args, [&](std::string_view arg) { return is_word(arg, wanted); });
-  };
   if (!info.has(flag::blocking)) {
     return false;
   }
-  if (info.name == "xreadgroup") {
-    return has("BLOCK") && has(">");  // a history is answered at once
-  }
-  return info.name != "xread" || has("BLOCK");
+  const bool reads_group = info.keys.search == KeySearch::streams && info.has(flag::write);
+  // The history of a consumer, which is any ID but ">", is answered at once.
+  return timeout_position(info, args) > 0 && (!reads_group || std::ranges::count(args, ">") > 0);
 }
 
 // True if the command stays one entry although it takes long, for example MSET.
 bool is_one_entry(const CommandInfo& info) {
-  return info.name.starts_with("mset") || (info.has(flag::write) && !takes_keys(info));
+  return info.has(flag::one_entry) || (info.has(flag::write) && !takes_keys(info));
 }
 
 // True if the command writes a key that it also reads. If its writes were split, a crash between
@@ -45,24 +40,13 @@ bool reads_its_target(const CommandInfo& info, Args args) {
          (keys.empty() || std::any_of(keys.begin() + 1, keys.end(), is_target));
 }
 
-// Such a command learns only at its end whether its reply fits.
-bool replies_while_writing(const CommandInfo& info) {
-  return info.name == "xreadgroup" || info.name == "xclaim" || info.name == "xautoclaim" ||
-         info.name == "hgetdel" || info.name == "hgetex";
-}
-
 // As in Redis, a look at the attributes of a key does not protect it from eviction.
 bool counts_as_use(const CommandInfo& info, const Session& session) {
-  constexpr std::array<std::string_view, 7> looks{
-      "exists", "type", "ttl", "pttl", "expiretime", "pexpiretime", "memory|usage"};
-  if (session.client.no_touch) {
-    return info.name == "touch";
-  }
-  return !info.name.starts_with("object|") && std::ranges::find(looks, info.name) == looks.end();
+  return session.client.no_touch ? info.has(flag::always_touch) : !info.has(flag::no_touch);
 }
 
 replica::Replica::ExecOptions demand_of(const CommandInfo& info, Args args) {
-  return {.writes = info.has(flag::write) || runs_scripts(info) || changes_scripts(info),
+  return {.writes = info.has_any(flag::write | flag::runs_script | flag::changes_scripts),
           .payload = bytes_of(args),
           .frees = frees_room(info)};
 }
@@ -79,15 +63,15 @@ Executor::Executor(Server& server, Session& session) : server_(server), session_
   observe(session.reply());
 }
 
-void Executor::run(const Command& command, Args args) {
+void Executor::run(const CommandInfo& command, Args args) {
   if (server_.options().traces != nullptr && session_.proxy() == nullptr) {
     session_.request().begin_trace(command);
   }
-  if (command.on_data) {
+  if (command.has(flag::on_data)) {
     run_on_data(command, args);
     return;
   }
-  run_handler(*command.info, args, command.run);
+  run_handler(command, args, command.run);
   if (!session_.is_blocked()) {  // otherwise the command would run again at once
     server_.backend().want_tick(bytes_of(args));
   }
@@ -159,24 +143,23 @@ void Executor::fail_for_large_reply() {
 
 // ---------------------------------------------------------------- one run
 
-void Executor::run_on_data(const Command& command, Args args) {
-  const CommandInfo& info = *command.info;
-  if (block_on_keys(info, args)) {
+void Executor::run_on_data(const CommandInfo& command, Args args) {
+  if (block_on_keys(command, args)) {
     return;
   }
   if (progress_.is_long) {
     start_long(command, args);
     return;
   }
-  ExecOptions options = options_for(info, args);
-  const bool reads_copy = info.has(flag::blocking) && server_.waiters().reads_copy(session_);
+  ExecOptions options = options_for(command, args);
+  const bool reads_copy = command.has(flag::blocking) && server_.waiters().reads_copy(session_);
   if (reads_copy) {
     options.writes = false;
     options.keys = replica::Replica::Keys::any;
   }
   progress_.may_become_long = options.most_cells.has_value();
   const auto work = [&](replica::Transaction& transaction) {
-    Call call = make_call(info, args, session_.reply());
+    Call call = make_call(command, args, session_.reply());
     call.may_wait = !runs_try();
     call.reads_copy = reads_copy;
     invoke_in(transaction, call, command.run);
@@ -186,7 +169,7 @@ void Executor::run_on_data(const Command& command, Args args) {
   Outcome outcome = core().run(std::ref(work), options, session_.request().now());
   if (outcome.ran == ExecStatus::takes_long) {
     roll_back();
-    if (!reads_its_target(info, args)) {
+    if (!reads_its_target(command, args)) {
       start_long(command, args);
       return;
     }
@@ -195,7 +178,7 @@ void Executor::run_on_data(const Command& command, Args args) {
   }
   if (outcome.ran == ExecStatus::would_block) {
     roll_back();
-    block_on_data(std::move(outcome.row), info, args);
+    block_on_data(std::move(outcome.row), command, args);
   } else {
     end_run(outcome, options);
   }
@@ -220,7 +203,7 @@ Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) 
   }
   if (takes_keys(info)) {
     // A script shows its next key only when it runs, so it may wait for the disk many times.
-    const unsigned max_disk_reads = runs_scripts(info) ? 32 : 1;
+    const unsigned max_disk_reads = info.has(flag::runs_script) ? 32 : 1;
     options.stops_at_disk = may_stop && progress_.disk_reads < max_disk_reads;
     options.backfills = &backfills_;
   }
@@ -365,12 +348,12 @@ bool Executor::run_exec(QueuedCommands commands) {
   ExecOptions options{.keys = keys()};
   bool has_scripts = false;
   for (const QueuedCommand& queued : commands) {
-    const CommandInfo& info = *queued.command->info;
+    const CommandInfo& info = *queued.command;
     const auto args = views(queued.args);
     if (block_on_keys(info, args)) {
       return false;
     }
-    has_scripts = has_scripts || runs_scripts(info);
+    has_scripts = has_scripts || info.has(flag::runs_script);
     add_demand(options, demand_of(info, args));
   }
   const bool may_run_again = std::ranges::all_of(commands, is_repeatable);
@@ -388,7 +371,7 @@ bool Executor::run_exec(QueuedCommands commands) {
     roll_back();
   }
   constexpr std::string_view name = "exec";
-  start_long(*server_.registry().find(name), {&name, 1}, commands);
+  start_long(*find_command(name), {&name, 1}, commands);
   return !long_ && !session_.is_blocked();
 }
 
@@ -447,13 +430,13 @@ void Executor::invoke_queue(replica::Transaction& transaction, QueuedCommands co
     if (is_dry_run() && !is_repeatable(commands[i])) {
       continue;
     }
-    const Command& command = *commands[i].command;
+    const CommandInfo& command = *commands[i].command;
     const auto args = views(commands[i].args);
     progress_.is_repeat = is_dry_run() || i < progress_.recorded;
-    if (const std::string denial = exec_denial(session_, *command.info, args); !denial.empty()) {
+    if (const std::string denial = exec_denial(session_, command, args); !denial.empty()) {
       reply.error(denial);
     } else {
-      Call call = make_call(*command.info, args, reply);
+      Call call = make_call(command, args, reply);
       invoke_in(transaction, call, command.run);
     }
     progress_.is_repeat = false;
@@ -465,23 +448,22 @@ void Executor::invoke_queue(replica::Transaction& transaction, QueuedCommands co
 
 // ---------------------------------------------------------------- scripts
 
-bool Executor::run_in_script(const Call& script, const Command& command, Args args,
+bool Executor::run_in_script(const Call& script, const CommandInfo& command, Args args,
                              ReplyWriter& reply) {
-  const CommandInfo& info = *command.info;
   replica::Transaction& transaction = *script.tx;
   ScriptOutput& output = session_.effects().script_output();
   const auto overlong = overlong_argument(args, server_.options().max_value_bytes);
-  if (const auto problem = overlong ? overlong : overlong_key(info, args)) {
+  if (const auto problem = overlong ? overlong : overlong_key(command, args)) {
     reply.error(*problem);
-    output.count_rejection(&info, *problem);
+    output.count_rejection(&command, *problem);
     return true;
   }
-  if (!server_.scripts().cooperative() && !is_unlocked(info, args)) {
+  if (!server_.scripts().cooperative() && !is_unlocked(command, args)) {
     session_.blocked().block_on_lock(core().locks());
     transaction.fail({StoreError::Code::would_block, ""});
     return false;
   }
-  Call call = make_call(info, args, reply);
+  Call call = make_call(command, args, reply);
   call.tx = &transaction;
   if (session_.tracking) {
     server_.client_tracking().remember(session_, call);
@@ -498,7 +480,7 @@ bool Executor::run_in_script(const Call& script, const Command& command, Args ar
   if (server_.monitors().any()) {
     output.monitor(Monitors::line(call, server_.backend().now().unix_ms, "lua"));
   }
-  output.count_call(info, reply.error_at(0));
+  output.count_call(command, reply.error_at(0));
   if (transaction.bytes() + output.message_bytes() > max_entry_size && !transaction.error()) {
     transaction.fail({StoreError::Code::stopped,
                       "the script would write or publish more than 64 MiB at once; split it"});
@@ -508,14 +490,14 @@ bool Executor::run_in_script(const Call& script, const Command& command, Args ar
 
 // ---------------------------------------------------------------- long commands
 
-void Executor::start_long(const Command& command, Args args, QueuedCommands queued) {
+void Executor::start_long(const CommandInfo& command, Args args, QueuedCommands queued) {
   progress_.is_long = true;
   if (session_.proxy() != nullptr && !reserve_batch()) {
     block_on_batch();
     return;
   }
   if (!session_.blocked().lock_wait().enqueue(core().locks()) ||
-      !LongRequest::can_start(server_, *command.info)) {
+      !LongRequest::can_start(server_, command)) {
     constexpr std::uint64_t retry_us = 100'000;  // a client before this one may disconnect
     server_.backend().wake_by(server_.backend().now().monotonic_us + retry_us);
     session_.blocked().block_on_lock(core().locks());
@@ -525,15 +507,15 @@ void Executor::start_long(const Command& command, Args args, QueuedCommands queu
   long_->reply().set_protocol(session_.protocol());
   observe(long_->reply());
   long_->start([this, &request = *long_](replica::Yielder& yielder) {
-    return needs_all_keys(*request.command().info) ? run_long_script(request, yielder)
-                                                   : run_long(request, yielder);
+    return needs_all_keys(request.command()) ? run_long_script(request, yielder)
+                                             : run_long(request, yielder);
   });
 }
 
 Executor::Outcome Executor::run_long(LongRequest& request, replica::Yielder& yielder) {
-  Call call = make_call(*request.command().info, request.args(), request.reply());
+  Call call = make_call(request.command(), request.args(), request.reply());
   const auto work = [&](replica::Transaction& transaction) {
-    if (replies_while_writing(call.info)) {
+    if (call.info.has(flag::replies_late)) {
       transaction.keep_in_one_entry();
     }
     // A later key must not stop the command when it has written a part.
@@ -549,7 +531,7 @@ Executor::Outcome Executor::run_long(LongRequest& request, replica::Yielder& yie
 
 // Its transaction stays open between two time slices, and everything that it has read is unchanged.
 Executor::Outcome Executor::run_long_script(LongRequest& request, replica::Yielder& yielder) {
-  Call call = make_call(*request.command().info, request.args(), request.reply());
+  Call call = make_call(request.command(), request.args(), request.reply());
   const replica::Now start = server_.backend().now();
   ExecOptions options = demand_of(call.info, call.args);
   options.writes = true;

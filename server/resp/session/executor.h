@@ -23,7 +23,7 @@ class Executor {
   Executor(const Executor&) = delete;
   Executor& operator=(const Executor&) = delete;
 
-  void run(const Command& command, Args args);
+  void run(const CommandInfo& command, Args args);
   // Runs `handler` without a transaction, as a call of this command.
   void run_handler(const CommandInfo& info, Args args, Handler handler);
   // EXEC. If the replica refuses the transaction, one error is the whole reply. False if the
@@ -36,7 +36,7 @@ class Executor {
   // The request cannot run in this kind of session: it goes to the leader, or back to its node.
   void pass_on();
   // redis.call. False if the script must stop.
-  [[nodiscard]] bool run_in_script(const Call& script, const Command& command, Args args,
+  [[nodiscard]] bool run_in_script(const Call& script, const CommandInfo& command, Args args,
                                    ReplyWriter& reply);
   void end_request() {
     progress_ = {};
@@ -91,7 +91,7 @@ class Executor {
   void observe(ReplyWriter& reply);
   void fail_for_large_reply();
   // -- one run --
-  void run_on_data(const Command& command, Args args);
+  void run_on_data(const CommandInfo& command, Args args);
   [[nodiscard]] ExecOptions options_for(const CommandInfo& info, Args args);
   [[nodiscard]] bool is_unlocked(const CommandInfo& info, Args args) const;
   [[nodiscard]] bool awaits_backfill() const;
@@ -113,7 +113,7 @@ class Executor {
                                                replica::Now now);
   void invoke_queue(replica::Transaction& transaction, QueuedCommands commands, ReplyWriter& reply);
   // -- long commands --
-  void start_long(const Command& command, Args args, QueuedCommands queued = {});
+  void start_long(const CommandInfo& command, Args args, QueuedCommands queued = {});
   [[nodiscard]] Outcome run_long(LongRequest& request, replica::Yielder& yielder);
   [[nodiscard]] Outcome run_long_script(LongRequest& request, replica::Yielder& yielder);
   void end_long(LongRequest& request);

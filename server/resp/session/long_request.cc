@@ -19,10 +19,6 @@ std::vector<replica::KeyLocks::Pattern> patterns_to_lock(const CommandInfo& info
   return patterns;
 }
 
-bool names_database(const CommandInfo& info) {
-  return info.name == "select" || info.name == "move" || info.name == "copy";
-}
-
 // A script may write any key, so no long read may begin beside it, not even before its first turn.
 // Its lock is that of the empty key.
 bool has_script_lock(const replica::KeyLocks& locks) {
@@ -31,13 +27,17 @@ bool has_script_lock(const replica::KeyLocks& locks) {
 
 }  // namespace
 
-bool is_flush(const CommandInfo& info) { return info.name == "flushdb" || info.name == "flushall"; }
+bool is_flush(const CommandInfo& info) {
+  return info.has_any(flag::flushes_db | flag::flushes_all);
+}
 
-bool needs_all_keys(const CommandInfo& info) { return runs_scripts(info) || info.name == "exec"; }
+bool needs_all_keys(const CommandInfo& info) {
+  return info.has_any(flag::runs_script | flag::runs_queue);
+}
 
 bool keys_are_unlocked(const replica::KeyLocks& locks, std::uint8_t db, const CommandInfo& info,
                        Args args) {
-  if (locks.has_flush() && names_database(info)) {
+  if (locks.has_flush() && info.has_any(flag::selects_db | flag::other_db)) {
     return false;
   }
   return std::ranges::all_of(
@@ -59,7 +59,7 @@ bool LongRequest::can_start(Server& server, const CommandInfo& info) {
   return !takes_keys(info) || !replica.locks().has_flush();  // no flush while a key is locked
 }
 
-LongRequest::LongRequest(Server& server, std::uint8_t db, const Command& command, Args args,
+LongRequest::LongRequest(Server& server, std::uint8_t db, const CommandInfo& command, Args args,
                          QueuedCommands queued)
     : server_(server),
       command_(command),
@@ -68,7 +68,7 @@ LongRequest::LongRequest(Server& server, std::uint8_t db, const Command& command
       queued_(queued.begin(), queued.end()),
       locks_(server.backend().replica().locks()) {
   ++server_.long_commands();
-  if (command.info->has(flag::write) || needs_all_keys(*command.info)) {
+  if (command.has(flag::write) || needs_all_keys(command)) {
     open_write_ = server.backend().replica().open_write(server.backend().now());
   }
   writer_.limit(server.options().max_reply_bytes);
@@ -82,12 +82,12 @@ LongRequest::~LongRequest() {
 }
 
 void LongRequest::lock(std::uint8_t db) {
-  const CommandInfo& info = *command_.info;
+  const CommandInfo& info = command_;
   locked_patterns_ = patterns_to_lock(info, args());
   if (needs_all_keys(info)) {  // no other command writes until it ends
     locked_keys_.emplace_back();
     locked_patterns_.emplace_back();
-  } else if (info.name == "flushdb") {
+  } else if (info.has(flag::flushes_db)) {
     locks_.lock_database(db);
   } else if (is_flush(info)) {
     locks_.lock_all_databases();
@@ -103,7 +103,7 @@ void LongRequest::lock(std::uint8_t db) {
 }
 
 void LongRequest::unlock() {
-  if (is_flush(*command_.info)) {
+  if (is_flush(command_)) {
     locks_.unlock_databases();
   }
   locks_.unlock(locked_keys_);
@@ -139,8 +139,8 @@ bool LongRequest::run_slice() {
 }
 
 bool LongRequest::is_read_only() const {
-  const auto writes = [](const QueuedCommand& queued) { return may_write(*queued.command->info); };
-  return !may_write(*command_.info) && std::ranges::none_of(queued_, writes);
+  const auto writes = [](const QueuedCommand& queued) { return may_write(*queued.command); };
+  return !may_write(command_) && std::ranges::none_of(queued_, writes);
 }
 
 }  // namespace starling::resp

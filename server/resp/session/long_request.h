@@ -23,7 +23,7 @@ class LongRequest {
   // True if the command can run beside the long commands that are running.
   [[nodiscard]] static bool can_start(Server& server, const CommandInfo& info);
   // `queued`: the commands of EXEC.
-  LongRequest(Server& server, std::uint8_t db, const Command& command, Args args,
+  LongRequest(Server& server, std::uint8_t db, const CommandInfo& command, Args args,
               QueuedCommands queued);
   LongRequest(const LongRequest&) = delete;
   LongRequest& operator=(const LongRequest&) = delete;
@@ -37,7 +37,7 @@ class LongRequest {
   [[nodiscard]] bool is_started() const { return task_ != nullptr; }
   [[nodiscard]] const Outcome& outcome() const { return outcome_; }
 
-  [[nodiscard]] const Command& command() const { return command_; }
+  [[nodiscard]] const CommandInfo& command() const { return command_; }
   [[nodiscard]] Args args() const { return arg_views_; }
   [[nodiscard]] QueuedCommands queued() const { return queued_; }
   [[nodiscard]] bool is_read_only() const;
@@ -51,7 +51,7 @@ class LongRequest {
   void unlock();
 
   Server& server_;
-  const Command& command_;
+  const CommandInfo& command_;
   std::vector<std::string> args_;
   std::vector<std::string_view> arg_views_;
   std::vector<QueuedCommand> queued_;

@@ -9,16 +9,14 @@
 namespace starling::resp {
 
 bool is_repeatable(const QueuedCommand& queued) {
-  const std::string_view name = queued.command->info->name;
-  return queued.command->on_data || name == "select" || name == "publish" || name == "spublish" ||
-         name == "ping" || name == "echo" || name == "time";
+  return queued.command->has_any(flag::on_data | flag::repeatable);
 }
 
-void MultiState::enqueue(const Command& command, Args args, ReplyWriter& reply) {
+void MultiState::enqueue(const CommandInfo& command, Args args, ReplyWriter& reply) {
   const Options& limits = server_.options();
   const std::size_t bytes =
       sizeof(QueuedCommand) + bytes_of(args) + args.size() * sizeof(std::string);
-  if (command.info->has(flag::no_multi)) {
+  if (command.has(flag::no_multi)) {
     reply.error("ERR Command not allowed inside a transaction");
     abort();
   } else if (commands_.size() >= limits.max_queued_commands ||

@@ -13,7 +13,7 @@
 namespace starling::resp {
 
 struct QueuedCommand {
-  const Command* command;
+  const CommandInfo* command;
   std::vector<std::string> args;
 };
 using QueuedCommands = std::span<const QueuedCommand>;
@@ -33,7 +33,7 @@ class MultiState {
   void close() { is_open_ = false; }
   [[nodiscard]] bool is_open() const { return is_open_; }
   // Answers QUEUED, or an error that aborts the transaction.
-  void enqueue(const Command& command, Args args, ReplyWriter& reply);
+  void enqueue(const CommandInfo& command, Args args, ReplyWriter& reply);
   [[nodiscard]] QueuedCommands commands() const { return commands_; }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // After an invalid command, EXEC runs nothing. Has no effect outside of a transaction.

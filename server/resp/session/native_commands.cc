@@ -10,7 +10,6 @@
 #include "server/resp/session/long_request.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/command_keys.h"
-#include "server/resp/table/registry.h"
 
 namespace starling::resp {
 namespace {
@@ -31,24 +30,7 @@ wire::Error error_of(std::string_view reply) {
   return {code, std::string(reply)};
 }
 
-bool is_read(const CommandInfo& info) {
-  return !info.has(flag::write) && info.name != "pfcount";  // it may store what it has counted
-}
-
-// The other commands that wait are refused by their flags.
-bool asks_for_block(const CommandInfo& info, std::span<const std::string_view> args) {
-  if (!info.name.starts_with("xread")) {
-    return false;
-  }
-  const std::size_t first_option = info.name == "xreadgroup" ? 4 : 1;
-  const auto options = args.subspan(std::min(first_option, args.size()));
-  const auto streams =
-      std::ranges::find_if(options, [](std::string_view word) { return is_word(word, "STREAMS"); });
-  return std::any_of(options.begin(), streams,
-                     [](std::string_view word) { return is_word(word, "BLOCK"); });
-}
-
-std::optional<wire::Error> problem_of(const Command* command,
+std::optional<wire::Error> problem_of(const CommandInfo* command,
                                       std::span<const std::string_view> args, bool only_reads) {
   const auto invalid = [](std::string message, wire::ErrorReason reason = {}) {
     return wire::Error{ErrorCode::bad_request, std::move(message), reason};
@@ -56,20 +38,21 @@ std::optional<wire::Error> problem_of(const Command* command,
   if (command == nullptr) {
     return invalid("there is no such command of Redis", wire::ErrorReason::unknown_redis_command);
   }
-  const CommandInfo& info = *command->info;
+  const CommandInfo& info = *command;
   const std::string name = upper_case(info.name);
   if (!info.takes(args.size()) || command->run == nullptr) {
     return invalid(name + " has a wrong number of arguments");
   }
   const bool always_waits = info.has(flag::blocking) && !info.has(flag::movablekeys);
-  if (!command->on_data || !takes_keys(info) || info.has(flag::noscript) || always_waits) {
+  if (!command->has(flag::on_data) || !takes_keys(info) || info.has(flag::noscript) ||
+      always_waits) {
     return invalid(name +
                    " runs only for Redis clients; here are those that read or write named keys");
   }
-  if (asks_for_block(info, args)) {
+  if (info.keys.search == KeySearch::streams && timeout_position(info, args) > 0) {
     return invalid(name + " cannot wait here; leave out BLOCK, or use a Redis client");
   }
-  if (only_reads && !is_read(info)) {
+  if (only_reads && writes_or_publishes(info)) {
     return invalid(name + " writes; send it with the code for writes",
                    wire::ErrorReason::write_in_query);
   }
@@ -84,21 +67,21 @@ std::optional<wire::Error> problem_of(const Command* command,
 
 bool NativeCommands::frees_room(const wire::Command& command) const {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = server_.registry().find(Args(args));
-  return found != nullptr && resp::frees_room(*found->info);
+  const CommandInfo* const found = command_of(args);
+  return found != nullptr && resp::frees_room(*found);
 }
 
 bool NativeCommands::keys_are_unlocked(const wire::Command& command) const {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = server_.registry().find(Args(args));
+  const CommandInfo* const found = command_of(args);
   const bool is_refused = problem_of(found, args, /*only_reads=*/false).has_value();
-  return is_refused || resp::keys_are_unlocked(server_.backend().replica().locks(), command.db,
-                                               *found->info, args);
+  return is_refused ||
+         resp::keys_are_unlocked(server_.backend().replica().locks(), command.db, *found, args);
 }
 
 wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::Command& command) {
   const std::vector<std::string_view> args(command.args.begin(), command.args.end());
-  const Command* const found = server_.registry().find(Args(args));
+  const CommandInfo* const found = command_of(args);
   if (auto problem = problem_of(found, args, command.code == wire::CommandCode::redis_read)) {
     return std::move(*problem);
   }
@@ -112,7 +95,7 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
     transaction.fail(
         {StoreError::Code::too_large, reply_too_large(server_.options().max_reply_bytes)});
   });
-  Call call{server_, session, *found->info, args, reply, &transaction, command.db};
+  Call call{server_, session, *found, args, reply, &transaction, command.db};
   found->run(call);
   if (const auto& error = transaction.error()) {
     return replica::client_error(*error);

@@ -22,8 +22,8 @@ struct RequestSlot {
     has_several = has_several || first != slot;
   }
   void add(const CommandInfo& info, Args args) {
-    const auto place = static_cast<std::size_t>(info.first_key);
-    if (place > 0 && info.last_key == info.first_key && !info.has(flag::movablekeys) &&
+    const auto place = static_cast<std::size_t>(info.keys.first);
+    if (place > 0 && info.keys.last == info.keys.first && !info.has(flag::movablekeys) &&
         place < args.size()) {
       add(args[place]);  // without an allocation
       return;
@@ -101,9 +101,9 @@ bool needs_other_disk(Session& session, const CommandInfo& info) {
 
 std::string redirection_of(Session& session, const CommandInfo& info, Args args) {
   RequestSlot slot;
-  if (info.name == "exec") {
+  if (info.has(flag::runs_queue)) {
     for (const QueuedCommand& queued : session.multi().commands()) {
-      slot.add(*queued.command->info, views(queued.args));
+      slot.add(*queued.command, views(queued.args));
     }
   } else {
     slot.add(info, args);

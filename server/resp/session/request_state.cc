@@ -36,8 +36,7 @@ void RequestState::record_call(const Call& call, const CallStart& start,
   counts.latency.note(took_us);
   if (errors_ > start.errors && !call.reply.error_at(start.reply_offset).empty()) {
     ++counts.failed;  // EXEC does not fail with one of its commands
-  } else if (call.info.group == Group::scripting &&
-             (call.info.name.ends_with("|flush") || call.info.name.ends_with("|restore"))) {
+  } else if (call.info.has(flag::audited)) {
     call.session.audit(upper_case(call[0]) + " " + upper_case(call[1]));
   }
   server_.latency_monitor().note(call.info, took_us, now_.unix_ms);
@@ -64,10 +63,10 @@ void RequestState::notify_monitors(const Call& call) {
 
 // A request begins a trace only if it works on data, so that the traces are not full of PING. A
 // request that runs again keeps its first record.
-void RequestState::begin_trace(const Command& command) {
-  const std::string_view name = command.info->name;
-  const bool is_recorded = trace_context_ ? name != "multi" && !name.starts_with("client")
-                                          : command.on_data || name == "exec";
+void RequestState::begin_trace(const CommandInfo& command) {
+  const bool is_recorded = trace_context_
+                               ? !command.has_any(flag::starts_multi | flag::keeps_context)
+                               : command.has_any(flag::on_data | flag::runs_queue);
   if (is_recorded && !trace_) {
     trace_ = server_.options().traces->begin(trace_context_.get(), arrived_us_);
   }
@@ -76,9 +75,9 @@ void RequestState::begin_trace(const Command& command) {
 // The context holds for one command, or from MULTI to EXEC.
 void RequestState::end_trace(bool in_multi) {
   if (trace_) {
-    server_.options().traces->end(std::move(trace_), command_name_, errors_ > 0);
+    server_.options().traces->end(std::move(trace_), command_name(), errors_ > 0);
   }
-  if (trace_context_ && !in_multi && !command_name_.starts_with("client")) {
+  if (trace_context_ && !in_multi && !keeps_context()) {
     trace_context_.reset();
   }
 }

@@ -36,8 +36,13 @@ class RequestState {
   void end(bool in_multi, bool is_proxy);
   // Both stay valid until the next request, for CLIENT LIST.
   [[nodiscard]] std::uint64_t arrived_us() const { return arrived_us_; }
-  [[nodiscard]] std::string_view command_name() const { return command_name_; }
-  void set_command(const CommandInfo& info) { command_name_ = info.name; }
+  [[nodiscard]] std::string_view command_name() const {
+    return command_ == nullptr ? "" : command_->name;
+  }
+  void set_command(const CommandInfo& info) { command_ = &info; }
+  [[nodiscard]] bool keeps_context() const {
+    return command_ != nullptr && command_->has(flag::keeps_context);
+  }
 
   // -- one call of a command; EXEC makes several --
   struct CallStart {
@@ -59,7 +64,7 @@ class RequestState {
   void set_trace_context(std::unique_ptr<wire::TraceContext> context) {
     trace_context_ = std::move(context);
   }
-  void begin_trace(const Command& command);  // only if the node exports traces
+  void begin_trace(const CommandInfo& command);  // only if the node exports traces
   [[nodiscard]] const TracedRequest* trace() const { return trace_.get(); }  // null: not recorded
 
  private:
@@ -70,8 +75,8 @@ class RequestState {
   replica::Now now_;
   std::uint64_t arrived_us_;
   std::uint64_t ready_since_us_ = 0;
-  std::string_view command_name_;  // in the command table
-  std::uint64_t errors_ = 0;       // error replies in this request
+  const CommandInfo* command_ = nullptr;
+  std::uint64_t errors_ = 0;  // error replies in this request
   bool monitors_have_it_ = false;
   std::unique_ptr<wire::TraceContext> trace_context_;
   std::unique_ptr<TracedRequest> trace_;

@@ -195,8 +195,7 @@ void Session::finish_request() {
   request_.end(multi_.is_open(), proxy_ != nullptr);
   if (tracking) {
     tracking->has_read = false;
-    tracking->caching =
-        tracking->caching && (multi_.is_open() || request_.command_name().starts_with("client"));
+    tracking->caching = tracking->caching && (multi_.is_open() || request_.keeps_context());
   }
   // Replies count towards the size of a tick, so a pipeline waits until large ones have been sent.
   server_.backend().want_tick(replies_.commit());
@@ -238,7 +237,7 @@ void Session::end_wait(Waiters::End how) {
   blocked_.unblock();
   const auto args = blocked_.take_request();
   replies_.begin(server_.options().max_reply_bytes);
-  executor_.run_handler(*server_.registry().find(args[0])->info, views(args),
+  executor_.run_handler(*find_command(args[0]), views(args),
                         how == Waiters::End::timeout ? answer_timeout
                         : how == Waiters::End::error ? answer_unblocked
                                                      : answer_no_leader);
@@ -271,7 +270,7 @@ void Session::schedule_flush() {
 // A script writes all or nothing when it ends, so it can be stopped at any time.
 bool Session::has_unfinished_write() const {
   return forwarding_.is_trying() ||
-         (runs_long_command() && executor_.long_request()->command().info->has(flag::write));
+         (runs_long_command() && executor_.long_request()->command().has(flag::write));
 }
 
 std::size_t Session::memory_bytes() const {

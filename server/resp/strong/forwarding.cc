@@ -33,52 +33,36 @@ struct Outgoing {
   void add(const CommandInfo& info, Args args) {
     request.commands.emplace_back(args.begin(), args.end());
     writes = writes || may_write(info) || info.group == Group::scripting;
-    has_scripts = has_scripts || runs_scripts(info);
+    has_scripts = has_scripts || info.has(flag::runs_script);
   }
   strong::RedisRequest request;
   bool writes = false;
   bool has_scripts = false;
 };
 
-// The place of the timeout among the arguments; 0 if the command does not block.
-std::size_t timeout_position(const CommandInfo& info, Args args) {
-  if (!info.has(flag::blocking)) {
-    return 0;
-  }
-  if (!info.name.starts_with("xread")) {
-    return info.name.ends_with("mpop") ? 1 : args.size() - 1;
-  }
-  std::size_t position = 0;
-  for (std::size_t i = 1; i + 1 < args.size() && !is_word(args[i], "STREAMS"); ++i) {
-    position = is_word(args[i], "BLOCK") ? i + 1 : position;
-    i += is_word(args[i], "GROUP") ? 2 : 0;
-  }
-  return position;
-}
-
 // As in Redis, a client that has waited takes from the key that it is offered.
 void keep_only_key(std::string_view key, const CommandInfo& info, Args args, strong::Words& words) {
-  if (info.name == "blmove" || info.name == "brpoplpush") {
+  if (info.keys.last > 0) {  // a source and a destination, as in BLMOVE
     return;
   }
   const auto keys = key_positions(info, args);
   const auto first = words.begin() + static_cast<std::ptrdiff_t>(keys.front());
   *first = key;
   words.erase(first + 1, first + static_cast<std::ptrdiff_t>(keys.size()));
-  if (info.name.ends_with("mpop")) {
+  if (info.keys.search == KeySearch::counted) {
     words[2] = "1";
-  } else if (info.name == "xreadgroup") {
+  } else if (info.keys.search == KeySearch::streams && info.has(flag::write)) {
     words.resize(keys.front() + 2);  // all its IDs are `>`
   }
 }
 
 // True if the command needs nothing of this node: `dispatch` would pass it to the leader anyway.
-bool may_go_along(Session& session, const Command* command, Args args) {
+bool may_go_along(Session& session, const CommandInfo* command, Args args) {
   const strong::Settings* const rules = replica_of(session).strong_state().rules();
-  if (rules == nullptr || command == nullptr || !command->on_data) {
+  if (rules == nullptr || command == nullptr || !command->has(flag::on_data)) {
     return false;
   }
-  const CommandInfo& info = *command->info;
+  const CommandInfo& info = *command;
   return !info.has(flag::blocking) && info.takes(args.size()) && !overlong_key(info, args) &&
          std::ranges::any_of(key_positions(info, args), [&](std::size_t place) {
            return rules->rule_of(ObjectKey{session.db, args[place]}) != nullptr;
@@ -92,11 +76,11 @@ void add_pipeline(Session& session, std::size_t max_commands, Outgoing& out) {
   while (out.request.commands.size() < max_commands &&
          parser.next(rest) == RequestParser::Status::request) {
     const Args args(parser.arguments().data(), parser.arguments().size());
-    const Command* const command = session.server().registry().find(args[0]);
+    const CommandInfo* const command = find_command(args[0]);
     if (!may_go_along(session, command, args)) {
       return;
     }
-    out.add(*command->info, args);
+    out.add(*command, args);
     rest.remove_prefix(parser.consumed());
   }
 }
@@ -108,9 +92,8 @@ void track_reads(Session& session, const strong::RedisRequest& request) {
   const auto remember = [&](replica::Transaction& transaction) {
     for (const strong::Words& words : request.commands) {
       const auto args = views(words);
-      const Call call{server,    session,         *server.registry().find(Args(args))->info,
-                      args,      session.reply(), &transaction,
-                      session.db};
+      const Call call{server,          session,      *command_of(args), args,
+                      session.reply(), &transaction, session.db};
       server.client_tracking().remember(session, call, /*is_forwarded=*/true);
     }
   };
@@ -198,13 +181,13 @@ void finish_exec(Call& exec, std::string_view reply) {
   const auto work = [&](replica::Transaction& transaction) {
     exec.reply.array(commands.size());
     for (std::size_t i = 0; i < commands.size(); ++i) {
-      const Command& command = *commands[i].command;
+      const CommandInfo& command = *commands[i].command;
       const auto args = views(commands[i].args);
       const bool has_run = is_repeatable(commands[i]);
       const std::string_view part = has_run ? take_reply(parts) : "";
       session.executor().note_position(i);
-      record(session, *command.info, args, std::nullopt, [&](Call& call) {
-        if (has_run && command.info->name != "select") {
+      record(session, command, args, std::nullopt, [&](Call& call) {
+        if (has_run && !command.has(flag::selects_db)) {
           write_reply(call, part);
         } else if (const auto denial = exec_denial(session, call.info, args); !denial.empty()) {
           call.reply.error(denial);
@@ -235,7 +218,7 @@ Forwarding::~Forwarding() = default;
 
 void Forwarding::demand() { exchange_ = std::make_unique<Exchange>(); }
 
-bool Forwarding::advance(const Command& command, Args args) {
+bool Forwarding::advance(const CommandInfo& command, Args args) {
   if (exchange_->result) {
     return deliver(command, args);
   }
@@ -246,37 +229,37 @@ bool Forwarding::advance(const Command& command, Args args) {
   return true;
 }
 
-void Forwarding::send(const Command& command, Args args) {
+void Forwarding::send(const CommandInfo& command, Args args) {
   Server& server = session_.server();
-  const CommandInfo& info = *command.info;
   Outgoing out{{session_.auth().user()->name,
                 session_.db,
                 session_.protocol() == Protocol::resp3,
                 session_.multi().is_watching_at_leader(),
-                info.name == "exec",
+                command.has(flag::runs_queue),
                 {}}};
   if (out.request.is_transaction) {
     for (const QueuedCommand& queued : session_.multi().commands()) {
       if (is_repeatable(queued)) {
-        out.add(*queued.command->info, views(queued.args));
+        out.add(*queued.command, views(queued.args));
       }
     }
   } else {
-    out.add(info, args);
-    if (const std::size_t timeout = timeout_position(info, args); timeout > 0) {
+    out.add(command, args);
+    if (const std::size_t timeout = timeout_position(command, args); timeout > 0) {
       exchange_->is_try = true;
       // A leader of version 0.3.0 knows no tries, and waits for this one millisecond.
-      out.request.commands.front()[timeout] = info.name.starts_with("xread") ? "1" : "0.001";
+      out.request.commands.front()[timeout] =
+          command.keys.search == KeySearch::streams ? "1" : "0.001";
       if (const ObjectKey* const offered = server.waiters().offered()) {
-        keep_only_key(offered->key.view(), info, args, out.request.commands.front());
+        keep_only_key(offered->key.view(), command, args, out.request.commands.front());
       }
     }
-    if (command.on_data && !info.has(flag::blocking) && !out.request.is_watching &&
+    if (command.has(flag::on_data) && !command.has(flag::blocking) && !out.request.is_watching &&
         !session_.tracking && session_.request().now_us() >= server.pause().until_us) {
       add_pipeline(session_, max_ahead_, out);
     }
   }
-  has_watched_ = has_watched_ || info.name == "watch";
+  has_watched_ = has_watched_ || command.has(flag::watches_keys);
   if (session_.tracking) {
     track_reads(session_, out.request);
   }
@@ -298,9 +281,8 @@ void Forwarding::send(const Command& command, Args args) {
   exchange_->id = forward_call(session_, std::move(call), done);
 }
 
-bool Forwarding::deliver(const Command& command, Args args) {
+bool Forwarding::deliver(const CommandInfo& command, Args args) {
   const replica::Forwarder::Result& result = *exchange_->result;
-  const CommandInfo& info = *command.info;
   session_.replies().hold_pushes(false);
   if (result && result->replies.empty()) {
     return end_try(/*has_run=*/false);
@@ -311,13 +293,14 @@ bool Forwarding::deliver(const Command& command, Args args) {
   }
   if (result) {
     const strong::RedisReply& reply = result->replies[exchange_->delivered++];
-    record(session_, info, args, reply.took_us, [&](Call& call) {
-      info.name == "exec" ? finish_exec(call, reply.bytes) : write_reply(call, reply.bytes);
+    record(session_, command, args, reply.took_us, [&](Call& call) {
+      command.has(flag::runs_queue) ? finish_exec(call, reply.bytes)
+                                    : write_reply(call, reply.bytes);
     });
     if (!result->results.empty() && session_.tracking) {
       track_script_reads(session_, result->results, exchange_->tracked_since);
     }
-    if (info.name == "watch" && reply.bytes.starts_with('+')) {
+    if (command.has(flag::watches_keys) && reply.bytes.starts_with('+')) {
       session_.multi().watch_at_leader({session_.db, args[1]});
     }
   } else if (result.error().reason == wire::ErrorReason::outcome_unknown ||
@@ -329,7 +312,7 @@ bool Forwarding::deliver(const Command& command, Args args) {
   } else {
     session_.executor().refuse(result.error());
   }
-  if (info.name == "exec") {
+  if (command.has(flag::runs_queue)) {
     session_.multi().reset();
   }
   if (!result || exchange_->delivered == result->replies.size()) {

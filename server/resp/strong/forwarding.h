@@ -8,7 +8,7 @@
 
 #include "crdt/stream.h"
 #include "server/resp/protocol/arguments.h"
-#include "server/resp/table/registry.h"
+#include "server/resp/table/command_table.h"
 
 namespace starling::resp {
 
@@ -32,7 +32,7 @@ class Forwarding {
   void demand();
   [[nodiscard]] bool is_active() const { return exchange_ != nullptr; }
   // Sends, blocks or answers the current request. False if it has to run here after all.
-  [[nodiscard]] bool advance(const Command& command, Args args);
+  [[nodiscard]] bool advance(const CommandInfo& command, Args args);
 
   // True from the moment when the first try has found nothing until the end of the request.
   [[nodiscard]] bool has_found_nothing() const { return has_found_nothing_; }
@@ -52,8 +52,8 @@ class Forwarding {
  private:
   struct Exchange;
 
-  void send(const Command& command, Args args);
-  [[nodiscard]] bool deliver(const Command& command, Args args);
+  void send(const CommandInfo& command, Args args);
+  [[nodiscard]] bool deliver(const CommandInfo& command, Args args);
   [[nodiscard]] bool end_try(bool has_run);
   void end_exchange();
 

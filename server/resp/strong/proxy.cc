@@ -31,8 +31,8 @@ bool Proxy::prepare(const strong::RedisRequest& request) {
   ReplyWriter queued(ignored);
   for (const strong::Words& words : request.commands) {
     const auto args = views(words);
-    const Command* const command = server_.registry().find(Args(args));
-    if (command == nullptr || command->run == nullptr || !command->info->takes(args.size())) {
+    const CommandInfo* const command = command_of(args);
+    if (command == nullptr || command->run == nullptr || !command->takes(args.size())) {
       multi.reset();
       return false;
     }

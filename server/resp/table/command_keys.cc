@@ -4,8 +4,8 @@
 #include <charconv>
 #include <cstdint>
 #include <numeric>
+#include <utility>
 
-#include "server/resp/call.h"
 #include "server/resp/table/sort_options.h"
 
 namespace starling::resp {
@@ -32,7 +32,7 @@ std::int64_t leading_number(std::string_view text) {
 void add_stored_key(const CommandInfo& info, std::span<const std::string_view> args,
                     std::vector<std::size_t>& places) {
   std::size_t target = 0;
-  for (auto i = static_cast<std::size_t>(-info.arity); i + 1 < args.size(); ++i) {
+  for (std::size_t i = info.keys.search_from; i + 1 < args.size(); ++i) {
     if (is_word(args[i], "STORE") || is_word(args[i], "STOREDIST")) {
       target = ++i;
     }
@@ -87,7 +87,7 @@ std::optional<KeyPattern> key_pattern(std::string_view word) {
 std::vector<KeyPattern> patterns_of_keys(const CommandInfo& info,
                                          std::span<const std::string_view> args) {
   std::vector<KeyPattern> patterns;
-  if (!names_keys_by_patterns(info)) {
+  if (info.keys.search != KeySearch::sort_options) {
     return patterns;
   }
   for (const SortOption& option : sort_options(args)) {
@@ -100,38 +100,49 @@ std::vector<KeyPattern> patterns_of_keys(const CommandInfo& info,
   return patterns;
 }
 
-// Taken from the syntax line of the table: if keys have no fixed position, their number stands
-// before them.
-std::size_t key_count_place(const CommandInfo& info) {
-  if (!info.has(flag::movablekeys)) {
+std::string_view key_flags(const CommandInfo& info, Args args, std::size_t place) {
+  const KeySpec& keys = info.keys;
+  if (keys.flags_by_options != nullptr) {
+    return keys.flags_by_options(args);
+  }
+  return keys.other_flags.empty() || std::cmp_equal(place, keys.first) ? keys.flags
+                                                                       : keys.other_flags;
+}
+
+std::size_t timeout_position(const CommandInfo& info, Args args) {
+  if (!info.has(flag::blocking)) {
     return 0;
   }
-  const std::size_t at = info.arguments.find("numkeys");
-  if (at == std::string_view::npos) {
-    return 0;
+  if (info.keys.search != KeySearch::streams) {
+    return info.keys.search == KeySearch::counted ? 1 : args.size() - 1;
   }
-  return 1 + static_cast<std::size_t>(std::ranges::count(info.arguments.substr(0, at), ' '));
+  std::size_t position = 0;
+  for (std::size_t i = 1; i + 1 < args.size() && !is_word(args[i], "STREAMS"); ++i) {
+    position = is_word(args[i], "BLOCK") ? i + 1 : position;
+    i += is_word(args[i], "GROUP") ? 2 : 0;
+  }
+  return position;
 }
 
 std::optional<std::vector<std::size_t>> keys_of(const CommandInfo& info,
                                                 std::span<const std::string_view> args) {
-  if (streams_word_from(info) > 0) {
+  if (info.keys.search == KeySearch::streams) {
     return keys_of_streams(args);
   }
   std::vector<std::size_t> places;
   const auto words = static_cast<std::ptrdiff_t>(args.size());
-  if (info.first_key > 0) {
-    const std::ptrdiff_t last = info.last_key < 0 ? words + info.last_key : info.last_key;
-    for (std::ptrdiff_t i = info.first_key; i <= last; i += info.key_step) {
+  if (info.keys.first > 0) {
+    const std::ptrdiff_t last = info.keys.last < 0 ? words + info.keys.last : info.keys.last;
+    for (std::ptrdiff_t i = info.keys.first; i <= last; i += info.keys.step) {
       if (i >= words) {
         return std::nullopt;
       }
       places.push_back(static_cast<std::size_t>(i));
     }
   }
-  if (names_stored_keys(info)) {
+  if (info.keys.search == KeySearch::store_option) {
     add_stored_key(info, args, places);
-  } else if (names_keys_by_patterns(info) && info.has(flag::write)) {
+  } else if (info.keys.search == KeySearch::sort_options && info.has(flag::write)) {
     add_sorted_target(args, places);
   }
   if (const std::size_t place = key_count_place(info); place > 0) {

@@ -23,18 +23,28 @@ namespace starling::resp {
   return keys_of(info, args).value_or(std::vector<std::size_t>{});
 }
 
+[[nodiscard]] inline bool takes_keys(const CommandInfo& info) {
+  return info.keys.first > 0 || info.keys.search != KeySearch::none;
+}
+
 // The index of the argument that counts the keys, as in ZUNION; 0 if the command has none.
-[[nodiscard]] std::size_t key_count_place(const CommandInfo& info);
+[[nodiscard]] inline std::size_t key_count_place(const CommandInfo& info) {
+  const KeySpec& keys = info.keys;
+  return keys.search == KeySearch::counted || keys.search == KeySearch::counted_pairs
+             ? keys.search_from
+             : 0;
+}
 
-// The distance between these keys. In MSETEX a value follows each.
+// The distance between these keys.
 [[nodiscard]] inline std::size_t counted_key_step(const CommandInfo& info) {
-  return info.name == "msetex" ? 2 : 1;
+  return info.keys.search == KeySearch::counted_pairs ? 2 : 1;
 }
 
-// True if an option can name the key for the result: STORE key, STOREDIST key.
-[[nodiscard]] inline bool names_stored_keys(const CommandInfo& info) {
-  return info.arguments.ends_with("[STORE key|STOREDIST key]");
-}
+// The flags of the key at `place` in the request, as in KeySpec.
+[[nodiscard]] std::string_view key_flags(const CommandInfo& info, Args args, std::size_t place);
+
+// The index of the timeout in a request that may block; 0 in any other.
+[[nodiscard]] std::size_t timeout_position(const CommandInfo& info, Args args);
 
 // A pattern of SORT, from which each element makes a key to read. "user_*->name" is
 // {begin "user_", end "", field "name"}.
@@ -48,20 +58,5 @@ struct KeyPattern {
 // The patterns in SORT's options BY and GET.
 [[nodiscard]] std::vector<KeyPattern> patterns_of_keys(const CommandInfo& info,
                                                        std::span<const std::string_view> args);
-
-// True for SORT: its patterns and the elements of its source determine which keys it reads.
-[[nodiscard]] inline bool names_keys_by_patterns(const CommandInfo& info) {
-  return info.name.starts_with("sort");
-}
-
-// XREAD and XREADGROUP name their keys behind the word STREAMS, and an ID for each behind the keys.
-// Returns the first index at which that word may be; 0 for other commands.
-[[nodiscard]] inline std::size_t streams_word_from(const CommandInfo& info) {
-  return info.name == "xread" ? 1 : info.name == "xreadgroup" ? 4 : 0;
-}
-
-[[nodiscard]] inline bool takes_keys(const CommandInfo& info) {
-  return info.first_key > 0 || key_count_place(info) > 0 || streams_word_from(info) > 0;
-}
 
 }  // namespace starling::resp

@@ -5,47 +5,10 @@
 #include <cstddef>
 #include <utility>
 
-#include "server/resp/command_rows/bitmaps.h"
-#include "server/resp/command_rows/cluster.h"
-#include "server/resp/command_rows/connection.h"
-#include "server/resp/command_rows/crdt.h"
-#include "server/resp/command_rows/geo.h"
-#include "server/resp/command_rows/hash_deadlines.h"
-#include "server/resp/command_rows/hashes.h"
-#include "server/resp/command_rows/hyperloglogs.h"
-#include "server/resp/command_rows/json.h"
-#include "server/resp/command_rows/keys.h"
-#include "server/resp/command_rows/lists.h"
-#include "server/resp/command_rows/pubsub.h"
-#include "server/resp/command_rows/scripting.h"
-#include "server/resp/command_rows/sentinel.h"
-#include "server/resp/command_rows/server.h"
-#include "server/resp/command_rows/sets.h"
-#include "server/resp/command_rows/sorted_sets.h"
-#include "server/resp/command_rows/streams.h"
-#include "server/resp/command_rows/strings.h"
-#include "server/resp/command_rows/transactions.h"
-#include "server/resp/command_rows/users.h"
+#include "server/resp/commands/families.h"
 
 namespace starling::resp {
 namespace {
-
-// Joins the tables of all families into one array, at compile time.
-template <std::size_t... sizes>
-consteval auto joined(const CommandInfo (&... families)[sizes]) {
-  std::array<CommandInfo, (sizes + ...)> all{};
-  auto* end = all.data();
-  ((end = std::ranges::copy(families, end).out), ...);
-  return all;
-}
-
-constexpr auto commands = [] {
-  using namespace command_rows;
-  return joined(string_rows, key_rows, hash_rows, hash_deadline_rows, set_rows, list_rows,
-                sorted_set_rows, bitmap_rows, hyperloglog_rows, geo_rows, stream_rows, json_rows,
-                transaction_rows, pubsub_rows, connection_rows, server_rows, scripting_rows,
-                cluster_rows, user_rows, crdt_rows, sentinel_rows);
-}();
 
 constexpr char lowered(char c) {
   return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
@@ -63,10 +26,7 @@ constexpr bool same_name(std::string_view lower_case, std::string_view any_case)
   return true;
 }
 
-// A hash table of indexes into `commands`, built at compile time, with open addressing.
 constexpr std::size_t slot_count = 1024;  // so sparse that most searches read one slot
-constexpr std::uint16_t free_slot = 0xffff;
-static_assert(std::size(commands) < slot_count / 2);
 
 // FNV-1a, 32 bits, without the bit that tells upper from lower case.
 constexpr std::size_t home_slot(std::string_view name) {
@@ -77,43 +37,97 @@ constexpr std::size_t home_slot(std::string_view name) {
   return (hash ^ (hash >> 16U)) % slot_count;
 }
 
-constexpr auto slots = [] {
-  std::array<std::uint16_t, slot_count> table{};
-  table.fill(free_slot);
-  for (std::size_t i = 0; i < std::size(commands); ++i) {
-    std::size_t slot = home_slot(commands[i].name);
-    while (table[slot] != free_slot) {
-      slot = (slot + 1) % slot_count;
-    }
-    table[slot] = static_cast<std::uint16_t>(i);
-  }
-  return table;
-}();
+std::string_view container_of(const CommandInfo& row) {
+  return row.name.substr(0, row.name.find('|'));
+}
 
-constexpr std::size_t longest_name = [] {
-  std::size_t longest = 0;
-  for (const CommandInfo& command : commands) {
-    longest = command.name.size() > longest ? command.name.size() : longest;
+// The rows of all families, and a hash table of them with open addressing.
+struct CommandTable {
+  CommandTable() {
+    for (const auto family : command_families) {
+      for (const CommandInfo& row : family()) {
+        (row.name.contains('|') ? subcommands : commands).push_back(row);
+      }
+    }
+    std::ranges::sort(subcommands, {}, [](const CommandInfo& row) {
+      return std::pair(container_of(row), row.name);
+    });
+    for (CommandInfo& command : commands) {
+      command.subcommands = std::ranges::equal_range(subcommands, command.name, {}, container_of);
+      max_name_size = std::max(max_name_size, command.name.size());
+      std::size_t slot = home_slot(command.name);
+      while (slots[slot] != nullptr) {
+        slot = (slot + 1) % slot_count;
+      }
+      slots[slot] = &command;
+    }
   }
-  return longest;
-}();
+
+  std::vector<CommandInfo> commands;
+  std::vector<CommandInfo> subcommands;
+  std::array<const CommandInfo*, slot_count> slots{};
+  std::size_t max_name_size = 0;
+};
+
+const CommandTable& the_table() {
+  static const CommandTable table;
+  return table;
+}
+
+std::string_view category_of(Group group) {
+  switch (group) {
+    case Group::string:
+      return "@string";
+    case Group::generic:
+      return "@keyspace";
+    case Group::hash:
+      return "@hash";
+    case Group::set:
+      return "@set";
+    case Group::bitmap:
+      return "@bitmap";
+    case Group::hyperloglog:
+      return "@hyperloglog";
+    case Group::geo:
+      return "@geo";
+    case Group::list:
+      return "@list";
+    case Group::stream:
+      return "@stream";
+    case Group::json:
+      return "@json";
+    case Group::sorted_set:
+      return "@sortedset";
+    case Group::transactions:
+      return "@transaction";
+    case Group::connection:
+      return "@connection";
+    case Group::scripting:
+      return "@scripting";
+    case Group::pubsub:
+    case Group::server:
+    case Group::cluster:
+    case Group::starling:
+      return {};
+  }
+  return {};
+}
 
 }  // namespace
 
-std::span<const CommandInfo> command_table() { return commands; }
+std::span<const CommandInfo> command_table() { return the_table().commands; }
 
 const CommandInfo* find_command(std::string_view name) {
-  if (name.size() > longest_name) {  // do not hash names of any length that a client may send
+  const CommandTable& table = the_table();
+  if (name.size() >
+      table.max_name_size) {  // do not hash names of any length that a client may send
     return nullptr;
   }
-  for (std::size_t slot = home_slot(name); slots[slot] != free_slot;
-       slot = (slot + 1) % slot_count) {
-    const CommandInfo& command = commands[slots[slot]];
-    if (same_name(command.name, name)) {
-      return &command;
-    }
+  std::size_t slot = home_slot(name);
+  while (table.slots[slot] != nullptr && !same_name(table.slots[slot]->name, name)) {
+    slot = (slot + 1) % slot_count;
   }
-  return nullptr;
+  return table.slots[slot];
 }
 
 const CommandInfo* find_subcommand(const CommandInfo& container, std::string_view name) {
@@ -123,6 +137,51 @@ const CommandInfo* find_subcommand(const CommandInfo& container, std::string_vie
     }
   }
   return nullptr;
+}
+
+const CommandInfo* find_by_full_name(std::string_view name) {
+  const std::size_t bar = name.find('|');
+  const CommandInfo* const info = find_command(name.substr(0, bar));
+  return info == nullptr || bar == std::string_view::npos
+             ? info
+             : find_subcommand(*info, name.substr(bar + 1));
+}
+
+const CommandInfo* command_of(Args args) {
+  const CommandInfo* const info = args.empty() ? nullptr : find_command(args[0]);
+  return info == nullptr || info->subcommands.empty() || args.size() < 2
+             ? info
+             : find_subcommand(*info, args[1]);
+}
+
+std::vector<std::string_view> categories_of(const CommandInfo& info) {
+  const bool admin = info.has_any(flag::admin | flag::acl_admin);
+  std::string_view group = info.subcommands.empty() ? category_of(info.group) : "";
+  if (info.has(flag::acl_connection)) {
+    group = "@connection";
+  } else if (info.has(flag::acl_keyspace)) {
+    group = "@keyspace";
+  }
+  std::vector<std::string_view> categories;
+  const auto add_if = [&](bool holds, std::string_view category) {
+    if (holds) {
+      categories.push_back(category);
+    }
+  };
+  if (info.has(flag::acl_collections)) {
+    categories = {"@set", "@sortedset", "@list"};
+  } else {
+    add_if(!group.empty(), group);
+  }
+  add_if(info.has(flag::write), "@write");
+  add_if(info.has(flag::readonly) && info.group != Group::scripting, "@read");
+  add_if(admin, "@admin");
+  add_if(info.has(flag::pubsub), "@pubsub");
+  add_if(info.has(flag::fast), "@fast");
+  add_if(!info.has(flag::fast), "@slow");
+  add_if(info.has(flag::blocking), "@blocking");
+  add_if(admin || info.has(flag::acl_dangerous), "@dangerous");
+  return categories;
 }
 
 std::string_view group_name(Group group) {
@@ -211,13 +270,6 @@ std::string_view reply_shape_name(ReplyShape shape) {
       return "mixed";
   }
   std::unreachable();
-}
-
-// Redis serves the commands without `denyoom` while its memory is full. Three of them write a whole
-// value here.
-bool frees_room(const CommandInfo& info) {
-  return info.has(flag::write) && !info.has(flag::denyoom) && info.name != "rename" &&
-         info.name != "renamenx" && info.name != "move";
 }
 
 }  // namespace starling::resp

@@ -54,10 +54,10 @@ struct ScanOptions {
   }
 };
 
-std::optional<ScanOptions> scan_options(const Call& call, std::size_t first) {
+std::optional<ScanOptions> scan_options(const Call& call, ObjectType type) {
   ScanOptions options;
-  for (std::size_t i = first; i < call.size(); i += 2) {
-    if (is_word(call[i], "NOVALUES") && call.info.name == "hscan") {
+  for (std::size_t i = 3; i < call.size(); i += 2) {
+    if (is_word(call[i], "NOVALUES") && type == ObjectType::hash) {
       options.names_only = true;
       --i;  // it has no value
     } else if (is_word(call[i], "COUNT") && i + 1 < call.size()) {
@@ -138,7 +138,7 @@ void scan_elements(Call& call, ObjectType type, std::size_t parts,
   }
   const bool nothing = !object->exists();
   // As in Redis, the options are not checked if the key does not exist.
-  const auto options = nothing ? ScanOptions{} : scan_options(call, 3);
+  const auto options = nothing ? ScanOptions{} : scan_options(call, type);
   if (!options) {
     return;
   }

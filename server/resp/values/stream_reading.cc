@@ -8,8 +8,7 @@
 
 namespace starling::resp {
 
-std::optional<StreamReadOptions> stream_read_options(const Call& call) {
-  const bool in_group = call.info.name == "xreadgroup";
+std::optional<StreamReadOptions> stream_read_options(const Call& call, bool in_group) {
   const auto refuse = [&](std::string why) {
     call.reply.error("ERR " + std::move(why));
     return std::nullopt;

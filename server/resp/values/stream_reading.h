@@ -23,7 +23,7 @@ struct StreamReadOptions {
   bool keeps = true;  // false: NOACK
 };
 // Answers the error if the options are invalid.
-[[nodiscard]] std::optional<StreamReadOptions> stream_read_options(const Call& call);
+[[nodiscard]] std::optional<StreamReadOptions> stream_read_options(const Call& call, bool in_group);
 
 // The entries by stream, in the form that both commands answer.
 class StreamReadReply {

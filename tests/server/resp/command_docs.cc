@@ -12,7 +12,6 @@
 #include <utility>
 
 #include "server/resp/call.h"
-#include "server/resp/table/command_notes.h"
 #include "server/resp/table/command_table.h"
 
 namespace {
@@ -246,8 +245,8 @@ std::string command_row(const CommandInfo& command, std::string_view status) {
   if (!command.arguments.empty()) {
     call += " `" + std::string(command.arguments) + "`";
   }
-  const auto& [name, cost, during_partition] = starling::resp::notes_of(command);
-  return table_row({call, command.since, command.summary, status, cost, during_partition});
+  return table_row(
+      {call, command.since, command.summary, status, command.complexity, command.during_partition});
 }
 
 std::string document() {

@@ -23,9 +23,9 @@ void write_commands(JsonWriter& json, std::span<const CommandInfo> commands) {
       }
     }
     json.end_array();
-    json.key("first_key").value(command.first_key);
-    json.key("last_key").value(command.last_key);
-    json.key("key_step").value(command.key_step);
+    json.key("first_key").value(command.keys.first);
+    json.key("last_key").value(command.keys.last);
+    json.key("key_step").value(command.keys.step);
     json.key("group").value(starling::resp::group_name(command.group));
     json.key("since").value(command.since);
     json.key("summary").value(command.summary);

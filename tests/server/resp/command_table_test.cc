@@ -6,7 +6,8 @@
 
 #include <doctest/doctest.h>
 
-#include "server/resp/table/command_notes.h"
+#include "server/resp/commands/families.h"
+#include "server/resp/table/command_keys.h"
 
 namespace starling::resp {
 namespace {
@@ -76,11 +77,11 @@ TEST_CASE("the facts of one command agree with each other") {
     CHECK(least_parts >= (container == nullptr ? 1 : 2));
     CHECK_FALSE((facts.has(flag::write) && facts.has(flag::readonly)));
     CHECK((!facts.has(flag::denyoom) || facts.has(flag::write)));
-    CHECK((facts.first_key == 0) == (facts.last_key == 0));
-    CHECK((facts.first_key == 0) == (facts.key_step == 0));
+    CHECK((facts.keys.first == 0) == (facts.keys.last == 0));
+    CHECK((facts.keys.first == 0) == (facts.keys.step == 0));
     const bool may_have_none = facts.name == "sunsubscribe";
-    CHECK((facts.first_key < least_parts || may_have_none));
-    CHECK(facts.last_key < least_parts);
+    CHECK((facts.keys.first < least_parts || may_have_none));
+    CHECK(facts.keys.last < least_parts);
     CHECK_FALSE(facts.summary.empty());
     CHECK_FALSE(facts.summary.ends_with('.'));
     CHECK((facts.group == Group::starling || facts.since <= "7.0.15" || facts.since >= "7.2"));
@@ -107,22 +108,22 @@ TEST_CASE("arity counts the name, and its sign says whether more may follow") {
 TEST_CASE("facts that clients rely on") {
   const CommandInfo& mset = command("MSET");
   CHECK(mset.arity == -3);
-  CHECK(mset.flags == (flag::write | flag::denyoom));
-  CHECK(mset.first_key == 1);
-  CHECK(mset.last_key == -1);
-  CHECK(mset.key_step == 2);
+  CHECK(mset.flags == (flag::write | flag::denyoom | flag::on_data | flag::one_entry));
+  CHECK(mset.keys.first == 1);
+  CHECK(mset.keys.last == -1);
+  CHECK(mset.keys.step == 2);
   CHECK(mset.group == Group::string);
   CHECK(mset.since == "1.0.1");
 
   const CommandInfo& zunionstore = command("ZUNIONSTORE");
   CHECK(zunionstore.arity == -4);
-  CHECK(zunionstore.first_key == 1);
-  CHECK(zunionstore.last_key == 1);
+  CHECK(zunionstore.keys.first == 1);
+  CHECK(zunionstore.keys.last == 1);
   CHECK(zunionstore.has(flag::movablekeys));
 
   CHECK(command("EVAL").has(flag::movablekeys));
-  CHECK(command("ZINTER").first_key == 0);
-  CHECK(command("WATCH").last_key == -1);
+  CHECK(command("ZINTER").keys.first == 0);
+  CHECK(command("WATCH").keys.last == -1);
   CHECK(command("SHUTDOWN").has(flag::no_multi));
   CHECK(command("HELLO").has(flag::no_auth));
   CHECK(command("SUBSCRIBE").has(flag::pubsub));
@@ -132,28 +133,41 @@ TEST_CASE("facts that clients rely on") {
   const CommandInfo* encoding = find_subcommand(command("OBJECT"), "ENCODING");
   REQUIRE(encoding != nullptr);
   CHECK(encoding->arity == 3);
-  CHECK(encoding->first_key == 2);
+  CHECK(encoding->keys.first == 2);
+}
+
+TEST_CASE("every row is in the table, and has a handler or subcommands") {
+  for (const auto family : command_families) {
+    for (const CommandInfo& row : family()) {
+      CAPTURE(row.name);
+      const CommandInfo* const found = find_by_full_name(row.name);
+      REQUIRE(found != nullptr);
+      CHECK((found->run == row.run));
+      CHECK((found->run != nullptr || !found->subcommands.empty()));
+      CHECK(takes_keys(row) == !row.keys.flags.empty());
+      CHECK(row.has(flag::movablekeys) == (row.keys.search != KeySearch::none));
+    }
+  }
 }
 
 TEST_CASE("every command says what it costs") {
   for_each_command([](const CommandInfo& facts, const CommandInfo*) {
     CAPTURE(facts.name);
-    CHECK(notes_of(facts).name == facts.name);
-    CHECK_FALSE(notes_of(facts).complexity.empty());
+    CHECK_FALSE(facts.complexity.empty());
   });
 }
 
 TEST_CASE("flags, groups and shapes have names of their own") {
   std::set<std::string_view> names;
-  std::uint32_t flags = 0;
+  std::uint64_t flags = 0;
   for (const FlagName& name : flag_names) {
     CHECK(names.insert(name.name).second);
     CHECK((flags & name.flag) == 0);
     flags |= name.flag;
   }
+  CHECK(flags == flag::on_data - 1);  // all of Redis, and none of ours
   std::set<std::string_view> groups;
   for_each_command([&](const CommandInfo& facts, const CommandInfo*) {
-    CHECK_MESSAGE((facts.flags & ~flags) == 0, facts.name);
     groups.insert(group_name(facts.group));
     CHECK_FALSE(reply_shape_name(facts.reply).empty());
   });

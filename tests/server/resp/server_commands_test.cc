@@ -138,23 +138,20 @@ TEST_CASE("INFO never says that no key expires where one does") {
 TEST_CASE("exactly the commands that are always refused are documented as such") {
   TestServer redis;
   redis.ask("SET 1 x");
-  std::vector<std::string> names;
-  for (const resp::Binding& binding : resp::refused_commands()) {
-    names.emplace_back(binding.name);
-  }
-  for (const std::string& name : names) {
-    CAPTURE(name);
-    const std::size_t bar = std::min(name.find('|'), name.size());
-    const resp::CommandInfo* facts = resp::find_command(name.substr(0, bar));
-    Words request{name.substr(0, bar)};
-    if (bar < name.size()) {
-      request.push_back(name.substr(bar + 1));
-      facts = resp::find_subcommand(*facts, request.back());
+  for (const resp::CommandInfo& row : resp::refused_commands()) {
+    if (row.run == nullptr) {
+      continue;
     }
-    request.resize(static_cast<std::size_t>(std::abs(facts->arity)), "1");
+    CAPTURE(row.name);
+    const std::size_t bar = std::min(row.name.find('|'), row.name.size());
+    Words request{std::string(row.name.substr(0, bar))};
+    if (bar < row.name.size()) {
+      request.emplace_back(row.name.substr(bar + 1));
+    }
+    request.resize(static_cast<std::size_t>(std::abs(row.arity)), "1");
     const std::string reply = redis.ask(request);
     const bool refused = reply.starts_with("-ERR") && reply != "-ERR Library not found";
-    CHECK_MESSAGE(facts->summary.starts_with("Refused here") == refused, reply);
+    CHECK_MESSAGE(row.summary.starts_with("Refused here") == refused, reply);
   }
 }
 

@@ -376,8 +376,8 @@ void RedisPort::ask(replica::RequestId id, const wire::Request& request) {
 bool RedisPort::fits_a_script(const wire::Request& request) const {
   bool writes = false;
   for (const wire::Command& command : request.commands) {
-    const resp::Command* known = node_->server().registry().find(command.args.front());
-    writes = writes || (known != nullptr && known->info->has(resp::flag::write));
+    const resp::CommandInfo* known = resp::find_command(command.args.front());
+    writes = writes || (known != nullptr && known->has(resp::flag::write));
     if (command.args.front() == "SCRIPT") {
       return false;
     }
@@ -457,13 +457,11 @@ bool RedisPort::writes_locked_key(const wire::Request& request) const {
   const replica::KeyLocks& locks = replica_.locks();
   return locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
            const std::vector<std::string_view> words(command.args.begin(), command.args.end());
-           const resp::Command* known = node_->server().registry().find(words.front());
-           return known != nullptr && known->info->has(resp::flag::write) &&
-                  std::ranges::any_of(resp::key_positions(*known->info, words),
-                                      [&](std::size_t place) {
-                                        return !locks.allows(command.db, words[place],
-                                                             replica::KeyLocks::Use::write);
-                                      });
+           const resp::CommandInfo* known = resp::find_command(words.front());
+           return known != nullptr && known->has(resp::flag::write) &&
+                  std::ranges::any_of(resp::key_positions(*known, words), [&](std::size_t place) {
+                    return !locks.allows(command.db, words[place], replica::KeyLocks::Use::write);
+                  });
          });
 }
 
