@@ -22,7 +22,7 @@ void count_lookup(const Call& call, const replica::Object& object) {
     KeyspaceLookups& looks = call.server.statistics().looks;
     ++(object.exists() ? looks.hits : looks.misses);
     if (!object.exists() && call.server.key_events().wants('m')) {
-      call.session.effects().add_event({object.key(), "keymiss", 'm'});
+      call.session.effects().add_event({object.key(), "keymiss", EventClass::key_miss});
     }
   }
 }
@@ -44,6 +44,10 @@ std::optional<replica::Object> Call::object(std::string_view key, ObjectType wan
     object.reset();
   }
   return object;
+}
+
+void Call::add_event(const replica::Object& object, EventClass kind, std::string_view name) const {
+  events->add({object.key(), name, kind});
 }
 
 void Call::syntax_error() const {

@@ -15,8 +15,25 @@
 
 namespace starling::resp {
 
+class CommandEvents;
 class Server;
 class Session;
+
+// The class of a keyspace event, with its letter in notify-keyspace-events.
+enum class EventClass : char {
+  generic = 'g',
+  string = '$',
+  list = 'l',
+  set = 's',
+  hash = 'h',
+  sorted_set = 'z',
+  stream = 't',
+  module = 'd',  // JSON
+  expired = 'x',
+  evicted = 'e',
+  key_miss = 'm',
+  new_key = 'n',
+};
 
 // The argument of every command function. A command on data reads and writes through `tx`. It
 // checks all its arguments before its first write: inside MULTI the commands after an error still
@@ -33,9 +50,10 @@ struct Call {
   // Always set for commands on data, else null.
   replica::Transaction* tx = nullptr;
   std::uint8_t db = 0;
-  bool may_wait = false;     // BLPOP may wait for an element, but not within MULTI
-  bool reads_copy = false;   // it waits for strong keys, and may only read them (Waiters)
-  bool counts_wait = false;  // set by a command whose wait is a part of its duration
+  CommandEvents* events = nullptr;  // null if no keyspace events of a write are wanted
+  bool may_wait = false;            // BLPOP may wait for an element, but not within MULTI
+  bool reads_copy = false;          // it waits for strong keys, and may only read them (Waiters)
+  bool counts_wait = false;         // set by a command whose wait is a part of its duration
 
   [[nodiscard]] std::size_t size() const { return args.size(); }
   [[nodiscard]] std::string_view operator[](std::size_t i) const { return args[i]; }
@@ -52,6 +70,25 @@ struct Call {
   [[nodiscard]] std::optional<replica::Object> named_fields(std::string_view key) {
     return object(key, ObjectType::hash,
                   info.has(flag::write) ? Fields::named : Fields::named_reads);
+  }
+
+  // Emits a keyspace event. It is dropped unless the command writes to the key, before or after
+  // this call. `name` must be static text.
+  void notify(const replica::Object& object, EventClass kind, std::string_view name) const {
+    if (events != nullptr) [[unlikely]] {
+      add_event(object, kind, name);
+    }
+  }
+  // For a key that a writing command reads. Read-only commands emit `keymiss` through `object`.
+  void notify_if_missing(const replica::Object& object) const {
+    if (!object.exists()) {
+      notify(object, EventClass::key_miss, "keymiss");
+    }
+  }
+  // Deletes the key and emits `del`.
+  void erase(replica::Object& object) const {
+    object.erase();
+    notify(object, EventClass::generic, "del");
   }
 
   // Errors in Redis's own words.
@@ -76,6 +113,9 @@ struct Call {
   [[nodiscard]] bool element_fits(std::string_view element) const;
   [[nodiscard]] bool elements_fit(std::size_t first, std::size_t step = 1) const;
   [[nodiscard]] bool pattern_fits(std::string_view pattern) const;
+
+ private:
+  void add_event(const replica::Object& object, EventClass kind, std::string_view name) const;
 };
 
 [[nodiscard]] std::string upper_case(std::string_view text);

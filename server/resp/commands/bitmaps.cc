@@ -148,6 +148,7 @@ void set_bit(Call& call) {
   const bool on = call[3] == "1";
   const bool before = object->is_bitmap() ? replica::set_bitmap_bit(*object, *offset, on)
                                           : set_plain_bit(*object, *offset, on);
+  call.notify(*object, EventClass::string, "setbit");
   call.reply.integer(before ? 1 : 0);
 }
 
@@ -422,6 +423,7 @@ void bitop(Call& call) {
     if (!object) {
       return;
     }
+    call.notify_if_missing(*object);
     const Bits source(*object);
     if (combination) {
       combination->add(source.bytes());
@@ -433,10 +435,11 @@ void bitop(Call& call) {
   const std::size_t longest = result.size();
   Object target = call.object(call[2]);
   if (longest == 0) {
-    target.erase();
+    call.erase(target);
   } else {
     target.clear_for(ObjectType::string);
     CountedRegister::assign_string(target, result);
+    call.notify(target, EventClass::string, "set");
   }
   call.reply.integer(static_cast<std::int64_t>(longest));
 }
@@ -621,6 +624,7 @@ void bitfield(Call& call) {
   }
   if (!object->exists() || bits.bytes() != before.bytes()) {
     store_bits(*object, std::move(bits));
+    call.notify(*object, EventClass::string, "setbit");
   }
 }
 

@@ -105,6 +105,7 @@ void xgroup_create(Call& call) {
     return;
   }
   managed.group.create(*last, options->entries_read);
+  call.notify(managed.object, EventClass::stream, "xgroup-create");
   call.reply.ok();
 }
 
@@ -127,6 +128,7 @@ void xgroup_setid(Call& call) {
   }
   if (last) {
     managed.group.set(*last, options->entries_read);
+    call.notify(managed.object, EventClass::stream, "xgroup-setid");
     call.reply.ok();
   }
 }
@@ -139,6 +141,7 @@ void xgroup_destroy(Call& call) {
   const bool existed = managed.group.exists();
   if (existed) {
     managed.group.destroy();
+    call.notify(managed.object, EventClass::stream, "xgroup-destroy");
   }
   call.reply.integer(existed ? 1 : 0);
 }
@@ -154,6 +157,7 @@ void xgroup_createconsumer(Call& call) {
   const bool existed = managed.group.has_consumer(call[4]);
   if (!existed) {
     managed.group.see_consumer(call[4], false);
+    call.notify(managed.object, EventClass::stream, "xgroup-createconsumer");
   }
   call.reply.integer(existed ? 0 : 1);
 }
@@ -162,6 +166,7 @@ void xgroup_delconsumer(Call& call) {
   Managed managed(call);
   if (managed.has_group(call)) {
     call.reply.integer(static_cast<std::int64_t>(managed.group.remove_consumer(call[4])));
+    call.notify(managed.object, EventClass::stream, "xgroup-delconsumer");
   }
 }
 

@@ -133,6 +133,7 @@ void promote_lost(Call& call) {
   }
   if (!values->empty()) {
     replica::promote(object, values->front());
+    call.notify(object, EventClass::generic, "promote");
   }
   call.reply.integer(std::ssize(*values));
 }

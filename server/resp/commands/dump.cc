@@ -347,7 +347,7 @@ void restore(Call& call) {
   const std::int64_t deadline =
       options->absolute ? replica::from_wall(*ttl, call.tx->memtable().offsets()) : *ttl + now;
   if (*ttl > 0 && deadline <= call.tx->now_ms()) {
-    target.erase();  // it has expired already
+    call.erase(target);  // it has expired already
   } else {
     if (dumped->type != ObjectType::json) {
       write_dumped(target, *dumped);
@@ -358,6 +358,7 @@ void restore(Call& call) {
     if (*ttl > 0 && target.exists()) {
       target.expire_at(deadline);
     }
+    call.notify(target, EventClass::generic, target.exists() ? "restore" : "del");
   }
   call.reply.ok();
 }

@@ -391,7 +391,8 @@ void search_from(Call& call, const Object& object, std::size_t first, GeoSearch 
     members.push_back({search.store_distance ? one.distance_m / search.area.unit_m : one.score,
                        std::move(one.member)});
   }
-  store_scored(call, call[*search.target], members);
+  store_scored(call, call[*search.target], members,
+               search.by_words ? "geosearchstore" : "georadiusstore");
 }
 
 void geosearch(Call& call) {
@@ -402,6 +403,7 @@ void geosearch(Call& call) {
 
 void geosearchstore(Call& call) {
   if (const auto object = sorted_set_at(call, call[2])) {
+    call.notify_if_missing(*object);
     search_from(call, *object, 3, {.by_words = true, .target = 1});
   }
 }

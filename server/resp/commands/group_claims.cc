@@ -38,7 +38,9 @@ class Claim {
         stream_(named.object),
         rule_(rule),
         now_(now_ms(call)),
-        entries_(call, 0) {}
+        entries_(call, 0) {
+    notify_if_new_consumer(call, named.object, group_, consumer_);
+  }
   Claim(const Claim&) = delete;
   Claim& operator=(const Claim&) = delete;
   ~Claim() = default;

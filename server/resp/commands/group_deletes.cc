@@ -83,7 +83,9 @@ class EntryRemover {
         group.acknowledge(id);
       }
     }
-    return Stream(object_).remove({&id, 1}) > 0 ? Removal::removed : Removal::not_found;
+    const bool is_removed = Stream(object_).remove({&id, 1}) > 0;
+    has_removed_ = has_removed_ || is_removed;
+    return is_removed ? Removal::removed : Removal::not_found;
   }
 
   // An entry that was pending counts as removed, also if the stream had lost it before.
@@ -95,10 +97,13 @@ class EntryRemover {
     return std::max(remove(id), Removal::removed);
   }
 
+  [[nodiscard]] bool has_removed() const { return has_removed_; }
+
  private:
   Object& object_;
   References references_;
   std::deque<ConsumerGroup> groups_;
+  bool has_removed_ = false;
 };
 
 void remove_entries(Call& call, bool acknowledges) {
@@ -125,6 +130,9 @@ void remove_entries(Call& call, bool acknowledges) {
                             : group   ? remover.acknowledge_and_remove(*group, id)
                                       : remover.remove(id);
     call.reply.integer(static_cast<std::int64_t>(removal));
+  }
+  if (remover.has_removed()) {
+    call.notify(*object, EventClass::stream, "xdel");
   }
 }
 

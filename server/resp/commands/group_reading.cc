@@ -212,6 +212,7 @@ void xreadgroup(Call& call) {
   for (const GroupRead& read : *reads) {
     Object object = call.object(read.key);
     ConsumerGroup group(object, group_name);
+    notify_if_new_consumer(call, object, group, call[options->consumer]);
     EntryList entries(call, count);
     if (read.after) {
       read_history(call, group, Stream(object), *options, *read.after, entries);

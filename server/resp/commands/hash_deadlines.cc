@@ -141,6 +141,7 @@ void expire_fields(Call& call, ExpireUnit unit) {
   if (deleted) {
     object->settle(ObjectType::hash);
   }
+  call.notify(*object, EventClass::hash, deleted ? "hdel" : "hexpire");
 }
 
 void hexpire(Call& call) { expire_fields(call, {.seconds = true, .from_now = true}); }
@@ -196,6 +197,7 @@ void hpersist(Call& call) {
       call.reply.integer(was_set);
     }
   }
+  call.notify(*object, EventClass::hash, "hpersist");
 }
 
 // ---------------------------------------------------------------- with values
@@ -217,6 +219,7 @@ void hgetdel(Call& call) {
     (void)object->erase_field(name);
   }
   object->settle_fields();
+  call.notify(*object, EventClass::hash, "hdel");
 }
 
 void hgetex(Call& call) {
@@ -252,6 +255,7 @@ void hgetex(Call& call) {
   if (deleted) {
     object->settle(ObjectType::hash);
   }
+  call.notify(*object, EventClass::hash, persists ? "hpersist" : deleted ? "hdel" : "hexpire");
 }
 
 struct HsetexOptions {
@@ -336,8 +340,11 @@ void hsetex(Call& call) {
       deleted = expire_field(call, *object, call[i], *options->at) == was_deleted || deleted;
     }
   }
+  call.notify(*object, EventClass::hash, "hset");
   if (deleted) {
     object->settle(ObjectType::hash);
+  } else if (options->at) {
+    call.notify(*object, EventClass::hash, "hexpire");
   }
   call.reply.integer(1);
 }

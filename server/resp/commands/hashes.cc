@@ -141,6 +141,7 @@ std::optional<std::int64_t> set_fields(Call& call) {
   for (std::size_t i = 2; i < call.size(); i += 2) {
     added += CountedRegister::assign_field(*object, call[i], call[i + 1]) ? 0 : 1;
   }
+  call.notify(*object, EventClass::hash, "hset");
   return added;
 }
 
@@ -171,6 +172,7 @@ void hsetnx(Call& call) {
   }
   object->create(ObjectType::hash);
   field.assign(call[3]);
+  call.notify(*object, EventClass::hash, "hset");
   call.reply.integer(1);
 }
 
@@ -184,6 +186,7 @@ void hdel(Call& call) {
     removed += object->erase_field(call[i]) ? 1 : 0;
   }
   object->settle_fields();
+  call.notify(*object, EventClass::hash, "hdel");
   call.reply.integer(removed);
 }
 
@@ -214,6 +217,7 @@ void hincrby(Call& call) {
   }
   object->create(ObjectType::hash);
   field.add(Total::of(*delta));
+  call.notify(*object, EventClass::hash, "hincrby");
   call.reply.integer(field.integer_after(*delta));
 }
 
@@ -243,6 +247,7 @@ void hincrbyfloat(Call& call) {
   }
   object->create(ObjectType::hash);
   CountedRegister::field(*object, call[2]).add(Total::of_real(*delta));
+  call.notify(*object, EventClass::hash, "hincrbyfloat");
   reply_field(call, *object, call[2]);
 }
 

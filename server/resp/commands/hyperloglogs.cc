@@ -55,6 +55,7 @@ std::optional<bool> count_in(const Call& call, Object object, const HyperLogLog&
 
 void pfadd(Call& call) {
   Object object = call.object(call[1]);
+  call.notify(object, EventClass::string, "pfadd");
   if (call.size() == 3 && object.is(ObjectType::hyperloglog)) {
     call.reply.integer(replica::add_to_hyperloglog(object, call[2]) ? 1 : 0);
     return;
@@ -95,7 +96,12 @@ void pfcount(Call& call) {
 
 void pfmerge(Call& call) {
   const auto all = read_union(call, 1);
-  if (all && count_in(call, call.object(call[1]), *all)) {
+  if (!all) {
+    return;
+  }
+  Object target = call.object(call[1]);
+  call.notify(target, EventClass::string, "pfadd");
+  if (count_in(call, std::move(target), *all)) {
     call.reply.ok();
   }
 }

@@ -66,6 +66,7 @@ Edited<bool> add_missing(JsonDocument& document, json::Editor& editor, const jso
 Edited<bool> set_json(const Call& call, replica::Object& object, const json::Path& path,
                       const json::Value& value, JsonSetMode mode) {
   using enum JsonSetMode;
+  call.notify(object, EventClass::module, call.info.name);
   if (!object.exists() && mode == if_present) {
     return false;
   }
@@ -180,6 +181,7 @@ std::optional<MatchReplies> edit_matches(const Call& call, const json::Path& pat
   if (!object || !object->exists()) {
     return std::nullopt;
   }
+  call.notify(*object, EventClass::module, call.info.name);
   JsonDocument document(call, *object);
   const std::vector<json::Node> matches = document.select(path);
   json::Editor editor = document.editor();
@@ -275,6 +277,7 @@ void json_del(Call& call) {
     call.reply.integer(0);
     return;
   }
+  call.notify(*object, EventClass::module, "json.del");
   JsonDocument document(call, *object);
   const auto matches = path->is_root() ? std::vector<json::Node>() : document.select(*path);
   const std::size_t all = call.tx->alone() ? count_if_whole_root(document.reader(), matches) : 0;

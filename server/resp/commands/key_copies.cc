@@ -184,6 +184,9 @@ void rename_to(Call& call, bool only_if_free) {
   }
   write_copy(from, to);
   from.erase();
+  call.notify(to, EventClass::new_key, "new");  // also if it replaces a key
+  call.notify(from, EventClass::generic, "rename_from");
+  call.notify(to, EventClass::generic, "rename_to");
   answer(true);
 }
 
@@ -237,6 +240,8 @@ void copy(Call& call) {
     return;
   }
   write_copy(from, to);
+  call.notify(to, EventClass::new_key, "new");  // also if it replaces a key
+  call.notify(to, EventClass::generic, "copy_to");
   call.reply.integer(1);
 }
 
@@ -257,6 +262,9 @@ void move(Call& call) {
   }
   write_copy(from, to);
   from.erase();
+  call.notify(to, EventClass::new_key, "new");
+  call.notify(from, EventClass::generic, "move_from");
+  call.notify(to, EventClass::generic, "move_to");
   call.reply.integer(1);
 }
 

@@ -34,7 +34,7 @@ void del(Call& call) {
   for (std::size_t i = 1; i < call.size(); ++i) {
     Object object = key_at(call, i);
     deleted += object.exists() ? 1 : 0;
-    object.erase();
+    call.erase(object);
   }
   call.reply.integer(deleted);
 }
@@ -98,7 +98,7 @@ void expire(Call& call, ExpireUnit unit) {
   Object object = key_at(call, 1);
   const auto now = object.deadline();
   if (!object.exists() && *deadline <= call.tx->now_ms() && call.size() == 3) {
-    object.erase();  // like DEL
+    call.erase(object);  // like DEL
   }
   if (!object.exists() || (condition->none && now) || (condition->some && !now) ||
       (condition->greater && (!now || *deadline <= *now)) ||
@@ -107,9 +107,10 @@ void expire(Call& call, ExpireUnit unit) {
     return;
   }
   if (*deadline <= call.tx->now_ms()) {
-    object.erase();
+    call.erase(object);
   } else {
     object.expire_at(*deadline);
+    call.notify(object, EventClass::generic, "expire");
   }
   call.reply.integer(1);
 }
@@ -147,6 +148,7 @@ void persist(Call& call) {
   const bool had = object.deadline().has_value();
   if (had) {
     object.expire_at(never_expires);
+    call.notify(object, EventClass::generic, "persist");
   }
   call.reply.integer(had ? 1 : 0);
 }

@@ -28,6 +28,13 @@ std::int64_t length(const Object& list) { return list.size(ObjectType::list); }
 
 // ---------------------------------------------------------------- both ends
 
+void notify_push(const Call& call, const Object& list, ListEnd end) {
+  call.notify(list, EventClass::list, end == ListEnd::left ? "lpush" : "rpush");
+}
+void notify_pop(const Call& call, const Object& list, ListEnd end) {
+  call.notify(list, EventClass::list, end == ListEnd::left ? "lpop" : "rpop");
+}
+
 void push(Call& call, ListEnd end, bool only_if_there) {
   const auto values = call.args.subspan(2);
   if (!std::ranges::all_of(values,
@@ -43,6 +50,7 @@ void push(Call& call, ListEnd end, bool only_if_there) {
     return;
   }
   List(*object).push(end, values);
+  notify_push(call, *object, end);
   call.reply.integer(object->list_elements() + static_cast<std::int64_t>(values.size()));
 }
 
@@ -64,6 +72,7 @@ void pop_many(Call& call, Object& object, ListEnd end, std::size_t count) {
     call.reply.bulk(element.value);
   }
   list.remove(elements);
+  notify_pop(call, object, end);
   call.tx->discard(std::move(elements), elements.size());
 }
 
@@ -71,6 +80,7 @@ void pop_one(Call& call, Object& object, ListEnd end) {
   if (!List(object).pop(end, [&](std::string_view value) { call.reply.bulk(value); })) {
     call.reply.nil();
   }
+  notify_pop(call, object, end);
 }
 
 void pop(Call& call, ListEnd end) {
@@ -151,6 +161,7 @@ void move(Call& call, ListEnd from, ListEnd to) {
   }
   if (call[1] == call[2]) {
     List(*source).take_in(to, elements.front());
+    notify_push(call, *source, to);
     List(*source).remove(elements);
   } else {
     auto destination = list_at(call, call[2]);
@@ -159,7 +170,9 @@ void move(Call& call, ListEnd from, ListEnd to) {
     }
     List(*source).remove(elements);
     List(*destination).take_in(to, elements.front());
+    notify_push(call, *destination, to);
   }
+  notify_pop(call, *source, from);
   call.reply.bulk(elements.front().value);
 }
 
@@ -304,6 +317,7 @@ void lset(Call& call) {
   }
   List list(*object);
   list.set(list.position(*number), call[3]);
+  call.notify(*object, EventClass::list, "lset");
   call.reply.ok();
 }
 
@@ -353,6 +367,7 @@ void ltrim(Call& call) {
       List(*object).trim(range.first, range.count);
     }
   }
+  call.notify(*object, EventClass::list, "ltrim");
   call.reply.ok();
 }
 
@@ -395,6 +410,7 @@ void linsert(Call& call) {
   if (!found) {
     call.reply.integer(-1);
   } else if (list.insert(left, right, call[4])) {
+    call.notify(*object, EventClass::list, "linsert");
     call.reply.integer(length(*object));
   } else {
     call.reply.error(
@@ -424,6 +440,7 @@ void lrem(Call& call) {
     found.push_back({std::move(match.position), {}});
   }
   list.remove(found);
+  call.notify(*object, EventClass::list, "lrem");
   call.reply.integer(static_cast<std::int64_t>(found.size()));
 }
 

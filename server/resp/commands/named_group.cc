@@ -26,6 +26,13 @@ bool NamedGroup::is_there(const Call& call) const {
   return true;
 }
 
+void notify_if_new_consumer(const Call& call, const replica::Object& stream,
+                            const replica::ConsumerGroup& group, std::string_view consumer) {
+  if (call.events != nullptr && !group.has_consumer(consumer)) {
+    call.notify(stream, EventClass::stream, "xgroup-createconsumer");
+  }
+}
+
 std::int64_t idle_ms(std::uint64_t now, std::uint64_t since) {
   return static_cast<std::int64_t>(now - std::min(now, since));
 }

@@ -36,6 +36,10 @@ void no_such_group(const Call& call, std::string_view key, std::string_view grou
                    std::string_view where = {});
 [[nodiscard]] std::string quoted(std::string_view name);
 
+// Call this before a read or a claim, which creates its consumer.
+void notify_if_new_consumer(const Call& call, const replica::Object& stream,
+                            const replica::ConsumerGroup& group, std::string_view consumer);
+
 // The time of the command, by the clock that stamps entries.
 [[nodiscard]] std::uint64_t now_ms(const Call& call);
 [[nodiscard]] std::int64_t idle_ms(std::uint64_t now, std::uint64_t since);

@@ -21,6 +21,7 @@ void rwadd(Call& call) {
   for (std::size_t i = 2; i < call.size(); ++i) {
     added += set.add(call[i]) ? 1 : 0;
   }
+  call.notify(*object, EventClass::set, "rwadd");
   call.reply.integer(added);
 }
 
@@ -35,6 +36,7 @@ void rwrem(Call& call) {
     removed += set.remove(call[i]) ? 1 : 0;
   }
   set.settle();
+  call.notify(*object, EventClass::set, "rwrem");
   call.reply.integer(removed);
 }
 
@@ -63,6 +65,7 @@ void rwcard(Call& call) {
 void dwenable(Call& call) {
   if (auto object = call.object(call[1], ObjectType::dw_flag)) {
     RemoveWins(*object, ObjectType::dw_flag).add();
+    call.notify(*object, EventClass::string, "dwenable");
     call.reply.ok();
   }
 }
@@ -72,6 +75,7 @@ void dwdisable(Call& call) {
     RemoveWins flag(*object, ObjectType::dw_flag);
     flag.remove();
     flag.settle();
+    call.notify(*object, EventClass::string, "dwdisable");
     call.reply.ok();
   }
 }

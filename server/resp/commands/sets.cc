@@ -48,6 +48,9 @@ void sadd(Call& call) {
   for (std::size_t i = 2; i < call.size(); ++i) {
     added += add(*object, call[i]) ? 1 : 0;
   }
+  if (added > 0) {
+    call.notify(*object, EventClass::set, "sadd");
+  }
   call.reply.integer(added);
 }
 
@@ -62,6 +65,7 @@ void srem(Call& call) {
   }
   if (removed > 0) {
     object->settle(ObjectType::set);
+    call.notify(*object, EventClass::set, "srem");
   }
   call.reply.integer(removed);
 }
@@ -126,9 +130,12 @@ void smove(Call& call) {
   }
   remove(source, call[3]);
   source.settle(ObjectType::set);
+  call.notify(source, EventClass::set, "srem");
   Object target = call.object(call[2]);
   target.create(ObjectType::set);
-  add(target, call[3]);
+  if (add(target, call[3])) {
+    call.notify(target, EventClass::set, "sadd");
+  }
   call.reply.integer(1);
 }
 
@@ -142,6 +149,7 @@ void spop_one(Call& call, Object& object) {
   }
   remove(object, *chosen);
   object.settle(ObjectType::set);
+  call.notify(object, EventClass::set, "spop");
   call.reply.bulk(*chosen);
 }
 
@@ -171,6 +179,7 @@ void spop(Call& call) {
   const Strings chosen = Chooser(call, *object, ObjectType::set).different(count);
   reply_set(call, chosen);  // first, because nothing may be removed if the reply is too large
   remove_elements(*object, ObjectType::set, chosen);
+  call.notify(*object, EventClass::set, "spop");
 }
 
 void srandmember(Call& call) {
@@ -210,6 +219,7 @@ std::optional<std::vector<Object>> sets_at(Call& call, std::size_t first, std::s
     if (!object) {
       return std::nullopt;
     }
+    call.notify_if_missing(*object);
     sets.push_back(std::move(*object));
   }
   return sets;
@@ -308,12 +318,13 @@ void store_combined(Call& call) {
   const Strings names = combine(operation, *sets);
   Object target = call.object(call[1]);
   if (names.empty()) {
-    target.erase();
+    call.erase(target);
   } else {
     target.clear_for(ObjectType::set);
     for (const std::string& name : names) {
       add(target, name);
     }
+    call.notify(target, EventClass::set, call.info.name);
   }
   call.reply.integer(static_cast<std::int64_t>(names.size()));
 }

@@ -180,10 +180,11 @@ void put_in_order(const Call& call, std::vector<Weighed>& all, const SortRequest
 void store_list(const Call& call, std::string_view key, const std::vector<std::string>& values) {
   Object target = call.object(key);
   if (values.empty()) {
-    target.erase();
+    call.erase(target);
   } else {
     target.clear_for(ObjectType::list);
     List(target).push(ListEnd::right, std::vector<std::string_view>(values.begin(), values.end()));
+    call.notify(target, EventClass::list, "sortstore");
   }
   call.reply.integer(static_cast<std::int64_t>(values.size()));
 }

@@ -84,6 +84,7 @@ std::optional<std::vector<Source>> sources(Call& call, std::size_t keys_at) {
       call.wrong_type();
       return std::nullopt;
     }
+    call.notify_if_missing(object);
     sources.push_back({std::move(object)});
   }
   return sources;
@@ -265,7 +266,7 @@ void combined_members(Call& call) {
 template <SetOperation operation>
 void store_combined_scored(Call& call) {
   if (auto wanted = combination(call, 2, {.operation = operation, .store = true})) {
-    store_scored(call, call[1], combine(operation, *wanted));
+    store_scored(call, call[1], combine(operation, *wanted), call.info.name);
   }
 }
 

@@ -283,7 +283,8 @@ void range(Call& call, RangeOptions options) {
   const Limit limit = by == By::rank ? Limit{} : options.limit;
   const ScoredMembers members = members_in(*source, *wanted, direction, limit);
   if (options.store) {
-    store_scored(call, call[1], members);
+    call.notify_if_missing(*source);
+    store_scored(call, call[1], members, "zrangestore");
   } else {
     reply_scored(call, members, options.with_scores);
   }
@@ -311,6 +312,7 @@ void remove_range(Call& call) {
   }
   const ScoredMembers members = members_in(*object, *range, Direction::up);
   remove_scored(*object, members);
+  call.notify(*object, EventClass::sorted_set, call.info.name);
   call.reply.integer(static_cast<std::int64_t>(members.size()));
 }
 

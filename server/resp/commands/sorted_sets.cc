@@ -137,6 +137,7 @@ void add_members(Call& call, const AddOptions& options) {
     added += last.effect == Effect::added ? 1 : 0;
     changed += last.effect == Effect::changed ? 1 : 0;
   }
+  call.notify(*object, EventClass::sorted_set, options.increment ? "zincr" : "zadd");
   if (!options.increment) {
     call.reply.integer(added + (options.count_changed ? changed : 0));
   } else if (std::isnan(last.score)) {
@@ -169,6 +170,7 @@ void zrem(Call& call) {
   }
   if (removed > 0) {
     object->settle(ObjectType::sorted_set);
+    call.notify(*object, EventClass::sorted_set, "zrem");
   }
   call.reply.integer(removed);
 }
@@ -234,6 +236,12 @@ ScoredMembers first_members(const Object& object, std::size_t count, Direction d
   return popped;
 }
 
+void remove_popped(const Call& call, Object& object, const ScoredMembers& popped,
+                   Direction direction) {
+  remove_scored(object, popped);
+  call.notify(object, EventClass::sorted_set, direction == Direction::up ? "zpopmin" : "zpopmax");
+}
+
 // Nodes that are cut off from each other may return the same member, as with SPOP.
 void pop_from_one(Call& call, Direction direction) {
   if (call.size() > 3) {
@@ -259,7 +267,7 @@ void pop_from_one(Call& call, Direction direction) {
     call.reply.bulk(popped.front().member);
     call.reply.number(popped.front().score);
   }
-  remove_scored(*object, popped);
+  remove_popped(call, *object, popped, direction);
 }
 
 void zpopmin(Call& call) { pop_from_one(call, Direction::up); }
@@ -267,8 +275,8 @@ void zpopmax(Call& call) { pop_from_one(call, Direction::down); }
 
 void reply_popped_members(Call& call, Object& object, std::string_view key,
                           const PopOptions& options) {
-  const auto popped =
-      first_members(object, options.count, options.from_first ? Direction::up : Direction::down);
+  const Direction direction = options.from_first ? Direction::up : Direction::down;
+  const auto popped = first_members(object, options.count, direction);
   call.reply.array(2);
   call.reply.bulk(key);
   call.reply.array(popped.size());
@@ -277,7 +285,7 @@ void reply_popped_members(Call& call, Object& object, std::string_view key,
     call.reply.bulk(scored.member);
     call.reply.number(scored.score);
   }
-  remove_scored(object, popped);
+  remove_popped(call, object, popped, direction);
 }
 
 void zmpop(Call& call) {
@@ -328,7 +336,7 @@ void pop_or_wait(Call& call, Direction direction) {
     call.reply.bulk(key);
     call.reply.bulk(popped.empty() ? std::string() : popped.front().member);
     call.reply.number(popped.empty() ? 0 : popped.front().score);
-    remove_scored(object, popped);
+    remove_popped(call, object, popped, direction);
   };
   take_or_wait(call, taking);
 }

@@ -199,8 +199,9 @@ void xadd(Call& call) {
     return;
   }
   stream.add(*id, fields, before);
-  if (options->trim) {
-    (void)stream.trim(*options->trim);
+  call.notify(*object, EventClass::stream, "xadd");
+  if (options->trim && stream.trim(*options->trim) > 0) {
+    call.notify(*object, EventClass::stream, "xtrim");
   }
   call.reply.bulk(stream_id_text(*id));
 }
@@ -210,6 +211,7 @@ void xtrim(Call& call) {
   auto object = options ? stream_at(call, call[1]) : std::nullopt;
   if (object) {
     call.reply.integer(static_cast<std::int64_t>(Stream(*object).trim(*options->trim)));
+    call.notify(*object, EventClass::stream, "xtrim");
   }
 }
 
@@ -227,6 +229,7 @@ void xdel(Call& call) {
     ids.push_back(*id);
   }
   call.reply.integer(static_cast<std::int64_t>(Stream(*object).remove(ids)));
+  call.notify(*object, EventClass::stream, "xdel");
 }
 
 void xsetid(Call& call) {
@@ -285,6 +288,7 @@ void xsetid(Call& call) {
   state.added = added ? static_cast<std::uint64_t>(*added) : state.added;
   state.deleted = deleted && *deleted != StreamId{} ? *deleted : state.deleted;
   stream.set_state(state);
+  call.notify(*object, EventClass::stream, "xsetid");
   call.reply.ok();
 }
 

@@ -69,7 +69,8 @@ Object to_overwrite(const Call& call, std::size_t key, std::size_t text) {
   return {*call.tx, {call.db, call[key]}, Object::NewText{call[text].size()}};
 }
 
-void replace(Object& object, std::string_view value, Object::Ttl ttl = Object::Ttl::clear) {
+void replace(const Call& call, Object& object, std::string_view value,
+             Object::Ttl ttl = Object::Ttl::clear) {
   const auto write = [&] { CountedRegister::assign_string(object, value); };
   if (ttl == Object::Ttl::keep) {
     object.replace_keeping_ttl(ObjectType::string, std::cref(write));
@@ -77,6 +78,7 @@ void replace(Object& object, std::string_view value, Object::Ttl ttl = Object::T
     object.clear_for(ObjectType::string, ttl);
     write();
   }
+  call.notify(object, EventClass::string, "set");
 }
 
 // ---------------------------------------------------------------- reading
@@ -236,14 +238,16 @@ std::optional<bool> may_set(const Call& call, const Object& object, const SetOpt
 void store(const Call& call, Object& object, std::size_t key, const SetOptions& options,
            std::optional<std::int64_t> deadline) {
   if (deadline && *deadline <= call.tx->now_ms()) {
-    call.object(call[key]).erase();  // it has expired already
+    Object old = call.object(call[key]);
+    call.erase(old);  // it has expired already
     return;
   }
   const Object::Ttl without_deadline =
       options.keep_deadline ? Object::Ttl::keep : Object::Ttl::clear;
-  replace(object, call[key + 1], deadline ? Object::Ttl::replace : without_deadline);
+  replace(call, object, call[key + 1], deadline ? Object::Ttl::replace : without_deadline);
   if (deadline) {
     object.expire_at(*deadline);
+    call.notify(object, EventClass::generic, "expire");
   }
 }
 
@@ -263,6 +267,9 @@ void set(Call& call) {
   const bool reads_value = options->get || options->test;
   const bool reads = reads_value || options->if_absent || options->if_present;
   Object object = reads ? call.object(call[1]) : to_overwrite(call, 1, 2);
+  if (options->get) {
+    call.notify_if_missing(object);
+  }
   // Only now, because a long command may have paused for longer than the time to live.
   std::optional<std::int64_t> deadline;
   if (options->unit) {
@@ -323,7 +330,7 @@ void msetex(Call& call) {
 void erase_and_reply(const Call& call, Object& object, std::optional<bool> erases) {
   if (erases) {
     if (*erases) {
-      object.erase();
+      call.erase(object);
     }
     call.reply.integer(*erases ? 1 : 0);
   }
@@ -363,7 +370,7 @@ void setnx(Call& call) {
     call.reply.integer(0);
     return;
   }
-  replace(object, call[2]);
+  replace(call, object, call[2]);
   call.reply.integer(1);
 }
 
@@ -373,8 +380,9 @@ void set_with_time(Call& call, ExpireUnit unit) {
   if (!deadline) {
     return;
   }
-  replace(object, call[3], Object::Ttl::replace);
+  replace(call, object, call[3], Object::Ttl::replace);
   object.expire_at(*deadline);
+  call.notify(object, EventClass::generic, "expire");
   call.reply.ok();
 }
 
@@ -383,15 +391,17 @@ void psetex(Call& call) { set_with_time(call, {.seconds = false}); }
 
 void getset(Call& call) {
   if (auto object = text_at(call, call[1])) {
+    call.notify_if_missing(*object);
     reply_text(call, *object);
-    replace(*object, call[2]);
+    replace(call, *object, call[2]);
   }
 }
 
 void getdel(Call& call) {
   if (auto object = text_at(call, call[1])) {
+    call.notify_if_missing(*object);
     reply_text(call, *object);
-    object->erase();
+    call.erase(*object);
   }
 }
 
@@ -415,6 +425,7 @@ void getex(Call& call) {
     return;
   }
   if (!object->exists()) {
+    call.notify_if_missing(*object);
     call.reply.nil();
     return;
   }
@@ -427,11 +438,13 @@ void getex(Call& call) {
   }
   reply_text(call, *object);
   if (deadline && *deadline <= call.tx->now_ms()) {
-    object->erase();
+    call.erase(*object);
   } else if (deadline) {
     object->expire_at(*deadline);
+    call.notify(*object, EventClass::generic, "expire");
   } else if (persist && object->deadline()) {
     object->expire_at(never_expires);
+    call.notify(*object, EventClass::generic, "persist");
   }
 }
 
@@ -442,7 +455,7 @@ void mset(Call& call) {
   }
   for (std::size_t i = 1; i < call.size(); i += 2) {
     Object object = to_overwrite(call, i, i + 1);
-    replace(object, call[i + 1]);
+    replace(call, object, call[i + 1]);
   }
   call.reply.ok();
 }
@@ -460,7 +473,7 @@ void msetnx(Call& call) {
   }
   for (std::size_t i = 1; i < call.size(); i += 2) {
     Object object = call.object(call[i]);
-    replace(object, call[i + 1]);
+    replace(call, object, call[i + 1]);
   }
   call.reply.integer(1);
 }
@@ -491,6 +504,7 @@ void append(Call& call) {
   std::string room;
   const std::string_view text = view_of(*object, room);
   write_patch(call, *object, text, text.size(), call[2], /*becomes_raw=*/object->exists());
+  call.notify(*object, EventClass::string, "append");
 }
 
 void setrange(Call& call) {
@@ -514,6 +528,7 @@ void setrange(Call& call) {
     return;
   }
   write_patch(call, *object, text, static_cast<std::size_t>(*offset), patch, /*becomes_raw=*/true);
+  call.notify(*object, EventClass::string, "setrange");
 }
 
 // ---------------------------------------------------------------- counting
@@ -536,6 +551,7 @@ void add(Call& call, std::int64_t delta) {
   }
   object->create(ObjectType::string);
   counter.add(Total::of(delta));
+  call.notify(*object, EventClass::string, "incrby");
   call.reply.integer(counter.integer_after(delta));
 }
 
@@ -579,6 +595,7 @@ void incrbyfloat(Call& call) {
   }
   object->create(ObjectType::string);
   value.add(Total::of_real(*exact));
+  call.notify(*object, EventClass::string, "incrbyfloat");
   call.reply.bulk(text_of(*object));
 }
 

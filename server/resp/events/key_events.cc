@@ -1,11 +1,9 @@
 #include "server/resp/events/key_events.h"
 
 #include <algorithm>
-#include <array>
 #include <unordered_map>
 #include <unordered_set>
 
-#include "crdt/stream_group.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/state_machine/keyspace_events.h"
 #include "server/resp/settings.h"
@@ -19,331 +17,75 @@ using replica::Object;
 constexpr std::string_view all_letters = "g$lshzxetdKEmn";  // in Redis's order
 constexpr std::string_view letters_of_a = "g$lshzxetd";
 
-// The events of a command that leaves its key empty.
-enum class Gone : std::uint8_t {
-  then_del,  // its own event, then "del"
-  only_del,
-  is_meant,  // its own event, which already means a deletion
-};
-
-struct EventRule {
-  std::string_view command;
-  std::string_view event;
-  char kind;
-  Gone gone = Gone::then_del;
-  std::string_view of_second{};  // the event of its second key, if that has another one
-  char kind_of_second = 'g';
-};
-
-constexpr std::string_view new_consumer = "xgroup-createconsumer";
-
-constexpr std::array<EventRule, 89> event_names{{
-    {"append", "append", '$'},
-    {"bitfield", "setbit", '$'},
-    {"bitop", "set", '$', Gone::only_del},
-    {"blpop", "lpop", 'l'},
-    {"brpop", "rpop", 'l'},
-    {"bzpopmax", "zpopmax", 'z'},
-    {"bzpopmin", "zpopmin", 'z'},
-    {"copy", "copy_to", 'g', Gone::only_del, "copy_to"},
-    {"crdt.dwdisable", "dwdisable", '$'},
-    {"crdt.dwenable", "dwenable", '$'},
-    {"crdt.rwadd", "rwadd", 's'},
-    {"crdt.rwrem", "rwrem", 's'},
-    {"decr", "incrby", '$'},
-    {"decrby", "incrby", '$'},
-    {"del", "del", 'g', Gone::is_meant},
-    {"delex", "del", 'g', Gone::is_meant},
-    {"delifeq", "del", 'g', Gone::is_meant},
-    {"expire", "expire", 'g', Gone::only_del},
-    {"expireat", "expire", 'g', Gone::only_del},
-    {"geoadd", "zadd", 'z'},
-    {"georadius", "georadiusstore", 'z', Gone::only_del},
-    {"georadiusbymember", "georadiusstore", 'z', Gone::only_del},
-    {"geosearchstore", "geosearchstore", 'z', Gone::only_del},
-    {"getdel", "del", 'g', Gone::is_meant},
-    {"getset", "set", '$'},
-    {"hdel", "hdel", 'h'},
-    {"hincrby", "hincrby", 'h'},
-    {"hincrbyfloat", "hincrbyfloat", 'h'},
-    {"hmset", "hset", 'h'},
-    {"hset", "hset", 'h'},
-    {"hsetnx", "hset", 'h'},
-    {"incr", "incrby", '$'},
-    {"incrby", "incrby", '$'},
-    {"incrbyfloat", "incrbyfloat", '$'},
-    {"linsert", "linsert", 'l'},
-    {"lpop", "lpop", 'l'},
-    {"lpush", "lpush", 'l'},
-    {"lpushx", "lpush", 'l'},
-    {"lrem", "lrem", 'l'},
-    {"lset", "lset", 'l'},
-    {"ltrim", "ltrim", 'l'},
-    {"move", "move_from", 'g', Gone::is_meant, "move_to"},
-    {"mset", "set", '$'},
-    {"msetex", "set", '$', Gone::only_del},
-    {"msetnx", "set", '$'},
-    {"persist", "persist", 'g'},
-    {"pexpire", "expire", 'g', Gone::only_del},
-    {"pexpireat", "expire", 'g', Gone::only_del},
-    {"pfadd", "pfadd", '$'},
-    {"pfmerge", "pfadd", '$'},
-    {"psetex", "set", '$'},
-    {"rename", "rename_from", 'g', Gone::is_meant, "rename_to"},
-    {"renamenx", "rename_from", 'g', Gone::is_meant, "rename_to"},
-    {"restore", "restore", 'g', Gone::only_del},
-    {"restore-asking", "restore", 'g', Gone::only_del},
-    {"rpop", "rpop", 'l'},
-    {"rpush", "rpush", 'l'},
-    {"rpushx", "rpush", 'l'},
-    {"sadd", "sadd", 's'},
-    {"sdiffstore", "sdiffstore", 's', Gone::only_del},
-    {"set", "set", '$', Gone::only_del},
-    {"setbit", "setbit", '$'},
-    {"setex", "set", '$'},
-    {"setnx", "set", '$'},
-    {"setrange", "setrange", '$'},
-    {"sinterstore", "sinterstore", 's', Gone::only_del},
-    {"smove", "srem", 's', Gone::then_del, "sadd", 's'},
-    {"sort", "sortstore", 'l', Gone::only_del},
-    {"spop", "spop", 's'},
-    {"srem", "srem", 's'},
-    {"sunionstore", "sunionstore", 's', Gone::only_del},
-    {"unlink", "del", 'g', Gone::is_meant},
-    {"xackdel", "xdel", 't'},
-    {"xadd", "xadd", 't'},
-    {"xautoclaim", new_consumer, 't'},
-    {"xclaim", new_consumer, 't'},
-    {"xdel", "xdel", 't'},
-    {"xdelex", "xdel", 't'},
-    {"xgroup|create", "xgroup-create", 't'},
-    {"xgroup|createconsumer", new_consumer, 't'},
-    {"xgroup|delconsumer", "xgroup-delconsumer", 't'},
-    {"xgroup|destroy", "xgroup-destroy", 't'},
-    {"xgroup|setid", "xgroup-setid", 't'},
-    {"xreadgroup", new_consumer, 't'},
-    {"xsetid", "xsetid", 't'},
-    {"xtrim", "xtrim", 't'},
-    {"zincrby", "zincr", 'z'},
-    {"zpopmax", "zpopmax", 'z'},
-    {"zpopmin", "zpopmin", 'z'},
-}};
-static_assert(std::ranges::is_sorted(event_names, {}, &EventRule::command));
-// Sorted set commands with an event of the same name.
-constexpr std::string_view sorted_set_commands_like_their_event =
-    " zrem zremrangebyscore zremrangebyrank zremrangebylex zdiffstore zinterstore zunionstore "
-    "zrangestore ";
-
-bool says(const Call& call, std::string_view word, std::size_t first = 1) {
-  return std::ranges::any_of(call.args.subspan(std::min(first, call.args.size())),
-                             [&](std::string_view arg) { return is_word(arg, word); });
-}
-
-// Commands whose event depends on their options.
-std::optional<EventRule> find_rule_by_options(const Call& call) {
-  const std::string_view name = call.info.name;
-  if (name == "getex") {
-    return EventRule{name, says(call, "PERSIST") ? "persist" : "expire", 'g', Gone::only_del};
-  }
-  if (name == "hsetex" || name == "hgetdel") {
-    return EventRule{name, name == "hsetex" ? "hset" : "hdel", 'h'};
-  }
-  if (name == "hpersist" || (name == "hgetex" && is_word(call[2], "PERSIST"))) {
-    return EventRule{name, "hpersist", 'h'};
-  }
-  if (name == "hgetex" || (name.starts_with('h') && name.contains("expire"))) {
-    return EventRule{name, "hexpire", 'h'};
-  }
-  if (call.info.group == Group::json) {
-    return EventRule{name, name == "json.forget" ? "json.del" : name, 'd', Gone::is_meant};
-  }
-  if (name == "crdt.promote") {
-    return EventRule{name, "promote", 'g'};
-  }
-  if (name == "zadd") {
-    return EventRule{name, says(call, "INCR") ? "zincr" : "zadd", 'z'};
-  }
-  if (name == "lmpop" || name == "blmpop") {
-    return EventRule{name, says(call, "LEFT") ? "lpop" : "rpop", 'l'};
-  }
-  if (name == "zmpop" || name == "bzmpop") {
-    return EventRule{name, says(call, "MIN") ? "zpopmin" : "zpopmax", 'z'};
-  }
-  if (name == "rpoplpush" || name == "brpoplpush") {
-    return EventRule{name, "rpop", 'l', Gone::then_del, "lpush", 'l'};
-  }
-  if (name == "lmove" || name == "blmove") {
-    return EventRule{name,           is_word(call[3], "LEFT") ? "lpop" : "rpop",   'l',
-                     Gone::then_del, is_word(call[4], "LEFT") ? "lpush" : "rpush", 'l'};
-  }
-  return std::nullopt;
-}
-
-std::optional<EventRule> find_rule(const Call& call) {
-  if (auto by_options = find_rule_by_options(call)) {
-    return by_options;
-  }
-  const std::string_view name = call.info.name;
-  const auto* const found = std::ranges::lower_bound(event_names, name, {}, &EventRule::command);
-  if (found != event_names.end() && found->command == name) {
-    return *found;
-  }
-  const std::size_t at = sorted_set_commands_like_their_event.find(" " + std::string(name) + " ");
-  if (at != std::string_view::npos) {
-    return EventRule{name, name, 'z', name.ends_with("store") ? Gone::only_del : Gone::then_del};
-  }
-  return std::nullopt;
-}
-
-// Adds "keymiss" events for a writing command that also reads keys.
-void add_misses(const Call& call, const KeysBefore& before, std::vector<KeyEvent>& events) {
-  const std::string_view name = call.info.name;
-  const bool reads_its_key = name == "getdel" || name == "getex" || name == "getset" ||
-                             (name == "set" && says(call, "GET", 3));
-  if (!reads_its_key && name != "bitop" && !name.ends_with("store")) {
-    return;
-  }
-  for (std::size_t i = reads_its_key ? 0 : 1; i < before.keys.size(); ++i) {
-    if (!before.keys[i].existed) {
-      events.push_back({before.keys[i].key, "keymiss", 'm'});
+// The keys that the transaction has written from this op on. A long command has written some of
+// them in earlier entries.
+std::unordered_set<ObjectKey, replica::ObjectKeyHash> written_keys(const replica::Transaction& tx,
+                                                                   std::size_t first_op) {
+  std::unordered_set<ObjectKey, replica::ObjectKeyHash> keys(tx.written_in_parts().begin(),
+                                                             tx.written_in_parts().end());
+  const auto ops = tx.ops();
+  for (std::size_t i = first_op; i < ops.size(); ++i) {
+    if (i == first_op || ops[i].key.object != ops[i - 1].key.object) {
+      keys.insert(ops[i].key.object);
     }
   }
+  return keys;
 }
 
-void note_one(const Call& call, const EventRule& name, const KeysBefore::Key& before,
-              std::vector<KeyEvent>& events) {
-  const ObjectKey& key = before.key;
-  const Object now(*call.tx, key, Object::Fields::named);
-  if (before.expired) {
-    events.push_back({key, "expired", 'x'});
-  }
-  if (!before.existed && now.exists()) {
-    events.push_back({key, "new", 'n'});
-  }
-  const bool adds_nothing = name.event == "sadd" && now.size(ObjectType::set) == before.elements;
-  if ((now.exists() || (before.existed && name.gone != Gone::only_del)) && !adds_nothing) {
-    events.push_back({key, name.event, name.kind});
-  }
-  const std::string_view command = call.info.name;
-  if (name.event == "set" && now.deadline() && !says(call, "KEEPTTL") && command != "mset" &&
-      command != "msetnx") {
-    events.push_back({key, "expire", 'g'});
-  }
-  // A hash goes with its last stored field, so expiry reports it if ended fields are left.
-  const bool is_gone = !now.exists() && !call.tx->has_hidden(key);
-  if (is_gone && (before.existed ? name.gone != Gone::is_meant : before.has_ended_fields)) {
-    events.push_back({key, "del", 'g'});
-  }
-}
-
-// Of a group, only a new consumer is an event: not what it reads.
-bool has_new_consumer(const Call& call, const KeysBefore& before, const ObjectKey& key) {
-  const auto ops = call.tx->ops();
-  return std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [&](const Op& op) {
-    const auto* const assign = std::get_if<Assign>(&op.change);
-    return assign != nullptr && op.key.object == key &&
-           op.key.cell.kind() == CellKind::stream_state &&
-           is_new_consumer(op.key.cell.subkey(), assign->bytes);
-  });
-}
-
-// HSETEX and HEXPIRE may give fields a deadline, or delete them because it is over.
-bool gives_deadline(const Call& call, const KeysBefore& before) {
-  const auto ops = call.tx->ops();
-  return std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
-    return op.key.cell.kind() == CellKind::field_deadline &&
-           std::holds_alternative<Assign>(op.change);
-  });
-}
-
-// XADD that removes old entries has two events, and XACKDEL that removes none has no event.
-bool removes_entries(const Call& call, const KeysBefore& before) {
-  const auto ops = call.tx->ops();
-  return std::ranges::any_of(ops.subspan(std::min(before.ops, ops.size())), [](const Op& op) {
-    return std::holds_alternative<Remove>(op.change) &&
-           op.key.cell.kind() == CellKind::stream_entry;
-  });
-}
-
-// Events of a command that moves data from one key to another. For lists the push is reported
-// before the pop. For RENAME, MOVE and COPY the event "new" of the target comes first.
-void note_two(const Call& call, const EventRule& name, const KeysBefore& before,
-              const std::vector<ObjectKey>& written, std::vector<KeyEvent>& events) {
-  const KeysBefore::Key& from = before.keys.front();
-  const auto other =
-      std::ranges::find_if(written, [&](const ObjectKey& key) { return key != from.key; });
-  const ObjectKey to = other == written.end() ? from.key : *other;
-  const EventRule second{name.command, name.of_second, name.kind_of_second};
-  if (name.kind == 'l') {
-    note_one(call, second, before.of(to), events);
-    KeysBefore::Key source = from;
-    source.existed = true;
-    note_one(call, name, source, events);
-  } else if (name.kind == 's') {
-    note_one(call, name, from, events);
-    if (to != from.key) {
-      note_one(call, second, before.of(to), events);
-    }
-  } else if (to != from.key) {
-    if (before.of(to).expired) {
-      events.push_back({to, "expired", 'x'});
-    }
-    events.push_back({to, "new", 'n'});
-    if (name.event != name.of_second) {  // COPY does not change the source
-      events.push_back({from.key, name.event, name.kind});
-    }
-    events.push_back({to, name.of_second, name.kind_of_second});
-  }
+// `del` follows the event that removes the last element of a key. Events such as `rename_from` and
+// `json.del` stand alone.
+bool is_followed_by_del(EventClass kind) {
+  return kind != EventClass::generic && kind != EventClass::module;
 }
 
 // The event for a change by a peer, a native client or expiry, derived from the changed cell.
 std::optional<KeyEvent> event_of(const replica::KeyspaceEvents::Changed& changed) {
-  const auto event = [&](std::string_view added, std::string_view removed, char kind) {
+  const auto event = [&](std::string_view added, std::string_view removed, EventClass kind) {
     return KeyEvent{changed.key, changed.added ? added : removed, kind};
   };
   if (changed.what == replica::KeyspaceEvents::What::expired) {
-    return KeyEvent{changed.key, "expired", 'x'};
+    return KeyEvent{changed.key, "expired", EventClass::expired};
   }
   if (changed.what == replica::KeyspaceEvents::What::evicted) {
-    return KeyEvent{changed.key, "evicted", 'e'};
+    return KeyEvent{changed.key, "evicted", EventClass::evicted};
   }
   if (changed.what == replica::KeyspaceEvents::What::field_expired) {
-    return KeyEvent{changed.key, "hexpired", 'h'};
+    return KeyEvent{changed.key, "hexpired", EventClass::hash};
   }
   switch (changed.kind) {
     case CellKind::deadline:
-      return event("expire", "persist", 'g');
+      return event("expire", "persist", EventClass::generic);
     case CellKind::string_register:
-      return event("set", "set", '$');
+      return event("set", "set", EventClass::string);
     case CellKind::string_totals:
-      return event("incrby", "set", '$');
+      return event("incrby", "set", EventClass::string);
     case CellKind::bitmap_root:
-      return event("setbit", "setbit", '$');
+      return event("setbit", "setbit", EventClass::string);
     case CellKind::hyperloglog_root:
-      return event("pfadd", "pfadd", '$');
+      return event("pfadd", "pfadd", EventClass::string);
     case CellKind::set_element:
-      return event("sadd", "srem", 's');
+      return event("sadd", "srem", EventClass::set);
     case CellKind::rw_element:
-      return event("rwadd", "rwrem", 's');
+      return event("rwadd", "rwrem", EventClass::set);
     case CellKind::dw_flag:
-      return event("dwenable", "dwdisable", '$');
+      return event("dwenable", "dwdisable", EventClass::string);
     case CellKind::field_deadline:
-      return event("hexpire", "hpersist", 'h');
+      return event("hexpire", "hpersist", EventClass::hash);
     case CellKind::hash_field:
-      return event("hset", "hdel", 'h');
+      return event("hset", "hdel", EventClass::hash);
     case CellKind::hash_totals:
-      return event("hincrby", "hdel", 'h');
+      return event("hincrby", "hdel", EventClass::hash);
     case CellKind::scored_member:
-      return event("zadd", "zrem", 'z');
+      return event("zadd", "zrem", EventClass::sorted_set);
     case CellKind::scored_totals:
-      return event("zincr", "zrem", 'z');
+      return event("zincr", "zrem", EventClass::sorted_set);
     case CellKind::list_element:
-      return event("rpush", "lrem", 'l');
+      return event("rpush", "lrem", EventClass::list);
     case CellKind::stream_entry:
-      return event("xadd", "xdel", 't');
+      return event("xadd", "xdel", EventClass::stream);
     case CellKind::json_root:
     case CellKind::json_node:
-      return event("json.set", "json.del", 'd');
+      return event("json.set", "json.del", EventClass::module);
     default:
       return std::nullopt;
   }
@@ -404,68 +146,48 @@ std::string KeyEvents::asked_for() const {
 
 // ---------------------------------------------------------------- commands of RESP clients
 
-KeysBefore KeyEvents::look(const Call& call) const {
-  KeysBefore before;
-  before.ops = call.tx->op_count();
+CommandEvents::CommandEvents(const Call& call) : tx_(*call.tx), first_op_(tx_.op_count()) {
   for (const std::size_t place : key_positions(call.info, call.args)) {
-    const Object object(*call.tx, {call.db, call[place]}, Object::Fields::named);
-    if (before.places.try_emplace(object.key(), before.keys.size()).second) {
-      before.keys.push_back({object.key(), object.exists(),
-                             object.expired() && !object.transaction().is_evicted(object.key()),
-                             object.size(ObjectType::set), call.tx->has_hidden(object.key())});
-    }
+    const Object object(tx_, {call.db, call[place]}, Object::Fields::named);
+    const ObjectKey& key = object.key();
+    before_.try_emplace(key, KeyBefore{object.exists(), object.expired() && !tx_.is_evicted(key),
+                                       tx_.has_hidden(key)});
   }
-  return before;
 }
 
-void KeyEvents::note(const Call& call, const KeysBefore& before,
-                     std::vector<KeyEvent>& events) const {
-  auto name = find_rule(call);
-  if (!name || call.tx->error() || call.tx->must_retry()) {
+void CommandEvents::finish(std::vector<KeyEvent>& out) const {
+  if (tx_.error() || tx_.must_retry()) {
     return;
   }
-  if (name->event == "hexpire" && !gives_deadline(call, before)) {
-    name->event = "hdel";
-  }
-  // The keys in the order in which they were written. A long command has written some of them
-  // already.
-  std::vector<ObjectKey> written;
-  std::unordered_set<ObjectKey, replica::ObjectKeyHash> known;
-  const auto add = [&](const ObjectKey& key) {
-    if (known.insert(key).second) {
-      written.push_back(key);
-    }
-  };
-  std::ranges::for_each(call.tx->written_in_parts(), add);
-  const auto ops = call.tx->ops();
-  for (std::size_t i = std::min(before.ops, ops.size()); i < ops.size(); ++i) {
-    if (written.empty() || written.back() != ops[i].key.object) {
-      add(ops[i].key.object);
-    }
-  }
-  add_misses(call, before, events);
-  if (name->of_second.empty()) {
-    for (const ObjectKey& key : written) {
-      if ((name->event == new_consumer && !has_new_consumer(call, before, key)) ||
-          (name->event == "xdel" && !removes_entries(call, before))) {
-        continue;
+  const auto written = written_keys(tx_, first_op_);
+  std::unordered_map<ObjectKey, std::vector<std::string_view>, replica::ObjectKeyHash> added;
+  for (const auto& [key, name, kind] : emitted_) {
+    const auto add_if = [&, &names = added[key]](bool holds, const KeyEvent& event) {
+      if (holds && std::ranges::count(names, event.name) == 0) {
+        names.push_back(event.name);
+        out.push_back(event);
       }
-      note_one(call, *name, before.of(key), events);
-      if (name->command == "hsetex" && gives_deadline(call, before)) {
-        events.push_back({key, "hexpire", 'h'});
-      }
-      if (name->command == "xadd" && removes_entries(call, before)) {
-        events.push_back({key, "xtrim", 't'});
-      }
+    };
+    add_if(kind == EventClass::key_miss, {key, name, kind});
+    if (kind == EventClass::key_miss || !written.contains(key)) {
+      continue;
     }
-  } else if (!written.empty()) {
-    note_two(call, *name, before, written, events);
+    const auto found = before_.find(key);
+    const KeyBefore before = found == before_.end() ? KeyBefore{} : found->second;
+    const bool exists = Object(tx_, key, Object::Fields::named).exists();
+    // A hash is deleted with its last stored field. If expired fields are left, expiry reports it.
+    const bool is_deleted = !exists && !tx_.has_hidden(key) &&
+                            (before.existed ? is_followed_by_del(kind) : before.has_expired_fields);
+    add_if(before.expired, {key, "expired", EventClass::expired});
+    add_if(exists && !before.existed, {key, "new", EventClass::new_key});
+    add_if(exists || before.existed, {key, name, kind});
+    add_if(is_deleted, {key, "del", EventClass::generic});
   }
 }
 
 void KeyEvents::notify(const std::vector<KeyEvent>& events) {
   for (const KeyEvent& event : events) {
-    if (!wants(event.kind)) {
+    if (!wants(std::to_underlying(event.kind))) {
       continue;
     }
     const std::string at = "@" + std::to_string(event.key.db) + "__:";
@@ -530,7 +252,7 @@ void KeyEvents::notify_changes() {
     }
     // JSON.SET replaces a whole document with a kill.
     if (key.is_deleted && !(is_made_anew && is_json(key.last_addition->kind))) {
-      events.push_back({change.key, "del", 'g'});
+      events.push_back({change.key, "del", EventClass::generic});
     }
     killed = change.is_kill ? &change.key : nullptr;
   }

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "crdt/cell_key.h"
@@ -19,26 +19,31 @@ namespace starling::resp {
 struct KeyEvent {
   ObjectKey key;
   std::string_view name;  // "set", "del", …
-  char kind = 'g';        // its class, as a letter of notify-keyspace-events
+  EventClass kind = EventClass::generic;
 };
 
-// The keys of a command as they were before it ran.
-struct KeysBefore {
-  struct Key {
-    ObjectKey key{};
+// Collects the events that the handler of a writing command emits (Call::notify), and adds those
+// that follow from the state of a key before and after: `expired`, `new` and `del`. It exists only
+// while keyspace events are switched on.
+class CommandEvents {
+ public:
+  explicit CommandEvents(const Call& call);  // before the handler runs
+
+  void add(KeyEvent event) { emitted_.push_back(std::move(event)); }
+  // After the handler has run. Appends its events to `out`, each at most once.
+  void finish(std::vector<KeyEvent>& out) const;
+
+ private:
+  struct KeyBefore {
     bool existed = false;
     bool expired = false;
-    std::int64_t elements = 0;  // of a set: adding an element that it has is no event
-    bool has_ended_fields = false;
+    bool has_expired_fields = false;
   };
-  std::vector<Key> keys;
-  std::unordered_map<ObjectKey, std::size_t, replica::ObjectKeyHash> places;  // indexes into `keys`
-  std::size_t ops = 0;  // the number of ops that the transaction had already
 
-  [[nodiscard]] Key of(const ObjectKey& key) const {
-    const auto found = places.find(key);
-    return found == places.end() ? Key{.key = key} : keys[found->second];
-  }
+  replica::Transaction& tx_;
+  std::size_t first_op_;  // the earlier ops of the transaction belong to other commands
+  std::unordered_map<ObjectKey, KeyBefore, replica::ObjectKeyHash> before_;
+  std::vector<KeyEvent> emitted_;
 };
 
 // Publishes on this node only. Every other node publishes its own message when the change arrives
@@ -57,10 +62,7 @@ class KeyEvents {
   [[nodiscard]] bool wanted() const { return !letters_.empty(); }
   [[nodiscard]] bool wants(char kind) const { return letters_.find(kind) != std::string::npos; }
 
-  // Called before and after a command that writes, within its transaction. `note` adds the
-  // command's events to `events`, and `tell` publishes them after the transaction has succeeded.
-  [[nodiscard]] KeysBefore look(const Call& call) const;
-  void note(const Call& call, const KeysBefore& before, std::vector<KeyEvent>& events) const;
+  // Call this after the transaction of the events has succeeded.
   void notify(const std::vector<KeyEvent>& events);
   // Publishes changes that peers, native clients and expiry have made since the last call.
   void notify_changes();

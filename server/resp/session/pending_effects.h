@@ -21,16 +21,17 @@ class PendingEffects {
 
   [[nodiscard]] ScriptOutput& script_output() { return script_output_; }
   void add_event(KeyEvent event) { events_.push_back(std::move(event)); }
-  // Calls `run`, and adds the events for the keys that it has written.
-  void collect_events(const Call& call, const auto& run) {
-    const KeyEvents& key_events = server_.key_events();
-    if (!key_events.wanted() || !call.info.has(flag::write) || is_in_batch_) {
+  // Calls `run`, and adds the keyspace events that its handler emits.
+  void collect_events(Call& call, const auto& run) {
+    if (!server_.key_events().wanted() || !call.info.has(flag::write) || is_in_batch_) {
       run();
       return;
     }
-    const KeysBefore before = key_events.look(call);
+    CommandEvents emitted(call);
+    call.events = &emitted;
     run();
-    key_events.note(call, before, events_);
+    call.events = nullptr;
+    emitted.finish(events_);
   }
 
   // Equal actions are logged once, since a script may repeat a flush any number of times.

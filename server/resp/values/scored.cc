@@ -38,16 +38,18 @@ void remove_scored(Object& object, const ScoredMembers& members) {
   remove_elements(object, ObjectType::sorted_set, names);
 }
 
-void store_scored(const Call& call, std::string_view key, const ScoredMembers& members) {
+void store_scored(const Call& call, std::string_view key, const ScoredMembers& members,
+                  std::string_view event) {
   Object target = call.object(key);
   if (members.empty()) {
-    target.erase();
+    call.erase(target);
   } else {
     target.clear_for(ObjectType::sorted_set);
     for (const Scored& scored : members) {
       CountedRegister::member(target, scored.member)
           .assign(encode_score({.value = scored.score + 0.0}));
     }
+    call.notify(target, EventClass::sorted_set, event);
   }
   call.reply.integer(static_cast<std::int64_t>(members.size()));
 }

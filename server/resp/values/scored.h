@@ -36,6 +36,7 @@ void remove_scored(replica::Object& object, const ScoredMembers& members);
 
 // Replaces the value of a key by these members and answers their number. Read all sources before:
 // the key may be one of them.
-void store_scored(const Call& call, std::string_view key, const ScoredMembers& members);
+void store_scored(const Call& call, std::string_view key, const ScoredMembers& members,
+                  std::string_view event);
 
 }  // namespace starling::resp

@@ -179,6 +179,30 @@ TEST_CASE("keyspace notifications tell what was kept, to whom asked for it") {
         Texts{"__keyevent@0__:srem', 's']", "__keyevent@0__:del', 's']"});
 }
 
+TEST_CASE("a key or a value that is spelled like an option does not change the event") {
+  Room room;
+  room.redis.ask("RPUSH left a b");
+  room.redis.ask("ZADD min 1 a 2 b");
+  room.redis.ask("SET persist 1");
+  room.redis.ask("CONFIG SET notify-keyspace-events KAm");
+  say(room.listener, "PSUBSCRIBE __keyspace@*");
+  const auto events_of = [&](std::string_view command) {
+    room.redis.ask(command);
+    Texts names = heard(room.listener);
+    for (std::string& name : names) {  // the last word of ['pmessage', …, 'rpop']
+      name.resize(name.rfind('\''));
+      name.erase(0, name.rfind('\'') + 1);
+    }
+    return names;
+  };
+  CHECK(events_of("LMPOP 1 left RIGHT") == Texts{"rpop"});
+  CHECK(events_of("ZMPOP 1 min MAX") == Texts{"zpopmax"});
+  CHECK(events_of("ZADD z 1 incr") == Texts{"zadd"});
+  CHECK(events_of("GETEX persist EX 100") == Texts{"expire"});
+  CHECK(events_of("SET k keepttl EX 100") == Texts{"set", "expire"});
+  CHECK(events_of("SET absent v IFNE get") == Texts{"set"});
+}
+
 TEST_CASE("the subscriptions of a connection are bounded, and counted as its memory") {
   Room room;
   const std::size_t before = room.listener.memory_bytes();
