@@ -280,8 +280,6 @@ starling_library(starling_resp
     resp/commands/dump.cc
     resp/commands/geo.cc
     resp/commands/group_claims.cc
-    resp/commands/group_deletes.cc
-    resp/commands/group_info.cc
     resp/commands/group_reading.cc
     resp/commands/hash_deadlines.cc
     resp/commands/hashes.cc
@@ -295,19 +293,18 @@ starling_library(starling_resp
     resp/commands/latency.cc
     resp/commands/lcs.cc
     resp/commands/lists.cc
-    resp/commands/named_group.cc
     resp/commands/pubsub.cc
     resp/commands/refused.cc
     resp/commands/remove_wins.cc
     resp/commands/scripting.cc
     resp/commands/sentinel.cc
     resp/commands/server.cc
-    resp/commands/services.cc
     resp/commands/sets.cc
     resp/commands/sort.cc
     resp/commands/sorted_set_algebra.cc
     resp/commands/sorted_set_ranges.cc
     resp/commands/sorted_sets.cc
+    resp/commands/stream_info.cc
     resp/commands/streams.cc
     resp/commands/strings.cc
     resp/commands/tracking.cc
@@ -356,6 +353,7 @@ starling_library(starling_resp
     resp/values/geo_grid.cc
     resp/values/internal_texts.cc
     resp/values/json_arguments.cc
+    resp/values/named_group.cc
     resp/values/pop_options.cc
     resp/values/random_elements.cc
     resp/values/redis_dump.cc

@@ -28,7 +28,6 @@ using CommandRows = std::span<const CommandInfo>;
 [[nodiscard]] CommandRows hyperloglog_commands();
 [[nodiscard]] CommandRows geo_commands();
 [[nodiscard]] CommandRows consumer_group_commands();
-[[nodiscard]] CommandRows group_delete_commands();
 [[nodiscard]] CommandRows stream_commands();
 [[nodiscard]] CommandRows group_claim_commands();
 [[nodiscard]] CommandRows group_reading_commands();
@@ -48,10 +47,9 @@ using CommandRows = std::span<const CommandInfo>;
 [[nodiscard]] CommandRows user_commands();
 [[nodiscard]] CommandRows crdt_commands();
 [[nodiscard]] CommandRows feed_commands();
-[[nodiscard]] CommandRows service_commands();
 [[nodiscard]] CommandRows remove_wins_commands();
 [[nodiscard]] CommandRows sentinel_commands();
-[[nodiscard]] CommandRows group_info_commands();
+[[nodiscard]] CommandRows stream_info_commands();
 [[nodiscard]] CommandRows tracking_commands();
 
 // In the order in which COMMAND and the rules of ACL LIST name them.
@@ -75,7 +73,6 @@ inline constexpr CommandRows (*command_families[])() = {
     hyperloglog_commands,
     geo_commands,
     consumer_group_commands,
-    group_delete_commands,
     stream_commands,
     group_claim_commands,
     group_reading_commands,
@@ -95,10 +92,9 @@ inline constexpr CommandRows (*command_families[])() = {
     user_commands,
     crdt_commands,
     feed_commands,
-    service_commands,
     remove_wins_commands,
     sentinel_commands,
-    group_info_commands,
+    stream_info_commands,
     tracking_commands,
 };
 

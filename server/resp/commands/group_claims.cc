@@ -10,8 +10,8 @@
 #include "crdt/string.h"
 #include "server/replica/objects/consumer_group.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/named_group.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/values/named_group.h"
 #include "server/resp/values/stream_ids.h"
 #include "server/resp/values/stream_replies.h"
 
@@ -145,7 +145,7 @@ std::optional<ClaimOptions> claim_options(const Call& call, std::uint64_t now) {
       }
       options.last = *last;
     } else {
-      call.reply.error("ERR Unrecognized XCLAIM option " + quoted(call[i]));
+      call.reply.error("ERR Unrecognized XCLAIM option " + in_quotes(call[i]));
       return std::nullopt;
     }
   }

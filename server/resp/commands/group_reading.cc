@@ -7,10 +7,10 @@
 
 #include "server/replica/objects/consumer_group.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/named_group.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/values/named_group.h"
 #include "server/resp/values/stream_ids.h"
 #include "server/resp/values/stream_reading.h"
 #include "server/resp/values/stream_replies.h"

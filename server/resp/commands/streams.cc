@@ -8,10 +8,8 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/stream.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/group_info.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
@@ -434,90 +432,6 @@ void xread(Call& call) {
   }
 }
 
-// ---------------------------------------------------------------- XINFO
-
-void reply_first(Call& call, std::string_view name, const Stream& stream, bool from_end) {
-  call.reply.bulk(name);
-  bool found = false;
-  const auto reply = [&](const StreamId& id, const DottedCell& cell) {
-    found = true;
-    reply_entry(call.reply, id, stream_entries(cell).front());
-    return false;
-  };
-  from_end ? stream.for_each_back({}, last_stream_id, reply)
-           : stream.for_each({}, last_stream_id, reply);
-  if (!found) {
-    call.reply.nil();
-  }
-}
-
-StreamId first_entry(const Stream& stream) {
-  StreamId first;
-  stream.for_each({}, last_stream_id, [&](const StreamId& id, const DottedCell&) {
-    first = id;
-    return false;
-  });
-  return first;
-}
-
-void xinfo_stream(Call& call) {
-  auto object = stream_at(call, call[2]);
-  if (!object) {
-    return;
-  }
-  if (!object->exists()) {
-    call.reply.error("ERR no such key");
-    return;
-  }
-  const bool full = call.size() > 3;
-  const bool has_count = call.size() == 6 && is_word(call[4], "COUNT");
-  if (full && (!is_word(call[3], "FULL") || (call.size() != 4 && !has_count))) {
-    call.wrong_subcommand();
-    return;
-  }
-  constexpr std::int64_t usual_count = 10;
-  auto count = has_count ? call.integer(5) : std::optional(usual_count);
-  if (!count) {
-    return;
-  }
-  const Stream stream(*object);
-  const StreamState state = stream.counted_state();
-  const auto integer = [&](std::string_view name, std::uint64_t value) {
-    call.reply.bulk(name);
-    call.reply.integer(static_cast<std::int64_t>(value));
-  };
-  const auto id = [&](std::string_view name, const StreamId& value) {
-    call.reply.bulk(name);
-    call.reply.bulk(stream_id_text(value));
-  };
-  // Redis keeps up to 100 entries in a node of its tree.
-  constexpr std::uint64_t in_node = 100;
-  const std::uint64_t nodes = (stream.size() + in_node - 1) / in_node;
-  call.reply.map(full ? 9 : 10);
-  integer("length", stream.size());
-  integer("radix-tree-keys", nodes);
-  integer("radix-tree-nodes", nodes + 1);
-  id("last-generated-id", state.last);
-  id("max-deleted-entry-id", state.deleted);
-  integer("entries-added", state.added);
-  id("recorded-first-entry-id", first_entry(stream));
-  if (!full) {
-    integer("groups", replica::ConsumerGroup::names(*object).size());
-    reply_first(call, "first-entry", stream, false);
-    reply_first(call, "last-entry", stream, true);
-    return;
-  }
-  const auto shown = static_cast<std::uint64_t>(*count < 0 ? usual_count : *count);
-  EntryList entries(call, shown);
-  stream.for_each({}, last_stream_id, [&](const StreamId& entry, const DottedCell& cell) {
-    return entries.add(entry, cell);
-  });
-  call.reply.bulk("entries");
-  entries.write(call.reply);
-  call.reply.bulk("groups");
-  reply_groups_in_full(call, *object, shown);
-}
-
 }  // namespace
 
 CommandRows stream_commands() {
@@ -536,17 +450,6 @@ CommandRows stream_commands() {
      Group::stream, "5.0.0", ReplyShape::integer, "key id [id ...]",
      "Removes entries by their IDs", "O(log N) for each ID",
      "Removes the entries that this node has seen."},
-    {"xinfo", nullptr, -2, no_flags, no_keys,
-     Group::stream, "5.0.0", ReplyShape::mixed, "subcommand [argument ...]",
-     "Information about streams", "that of the subcommand"},
-    {"xinfo|help", container_help, 2, loading | stale | on_data, no_keys,
-     Group::stream, "5.0.0", ReplyShape::text, "",
-     "Explains the subcommands", "O(1)"},
-    {"xinfo|stream", xinfo_stream, -3, readonly | on_data, key_range(2, 2, 1, "RO access"),
-     Group::stream, "5.0.0", ReplyShape::map, "key [FULL [COUNT count]]",
-     "Information about a stream; with FULL also its first entries",
-     "O(log N); with FULL O(COUNT), and O(N) for the pending entries",
-     "Shows the entries that this node has seen."},
     {"xlen", xlen, 2, readonly | fast | on_data, one_key("RO"),
      Group::stream, "5.0.0", ReplyShape::integer, "key",
      "The number of entries of a stream", "O(1)", "Counts the writes that this node has seen."},

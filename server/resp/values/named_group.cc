@@ -1,4 +1,4 @@
-#include "server/resp/commands/named_group.h"
+#include "server/resp/values/named_group.h"
 
 #include <algorithm>
 
@@ -6,12 +6,12 @@ namespace starling::resp {
 
 std::uint64_t now_ms(const Call& call) { return hlc_unix_ms(call.tx->hlc()); }
 
-std::string quoted(std::string_view name) { return "'" + std::string(name) + "'"; }
+std::string in_quotes(std::string_view name) { return "'" + std::string(name) + "'"; }
 
 void no_such_group(const Call& call, std::string_view key, std::string_view group,
                    std::string_view where) {
-  call.reply.error("NOGROUP No such key " + quoted(key) + " or consumer group " + quoted(group) +
-                   std::string(where));
+  call.reply.error("NOGROUP No such key " + in_quotes(key) + " or consumer group " +
+                   in_quotes(group) + std::string(where));
 }
 
 bool NamedGroup::is_there(const Call& call) const {

@@ -34,7 +34,7 @@ struct NamedGroup {
 // Answers that the key or the group is missing. `where` ends the sentence.
 void no_such_group(const Call& call, std::string_view key, std::string_view group,
                    std::string_view where = {});
-[[nodiscard]] std::string quoted(std::string_view name);
+[[nodiscard]] std::string in_quotes(std::string_view name);
 
 // Call this before a read or a claim, which creates its consumer.
 void notify_if_new_consumer(const Call& call, const replica::Object& stream,

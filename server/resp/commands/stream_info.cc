@@ -1,5 +1,4 @@
-#include "server/resp/commands/group_info.h"
-
+// XINFO: describes a stream, its groups and their consumers.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -10,8 +9,10 @@
 
 #include "server/replica/objects/consumer_group.h"
 #include "server/resp/commands/families.h"
-#include "server/resp/commands/named_group.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/values/named_group.h"
+#include "server/resp/values/stream_ids.h"
+#include "server/resp/values/stream_replies.h"
 
 namespace starling::resp {
 namespace {
@@ -74,8 +75,8 @@ void xinfo_consumers(Call& call) {
   }
   const ConsumerGroup group(*object, std::string(call[3]));
   if (!group.exists()) {
-    call.reply.error("NOGROUP No such consumer group " + quoted(call[3]) + " for key name " +
-                     quoted(call[2]));
+    call.reply.error("NOGROUP No such consumer group " + in_quotes(call[3]) + " for key name " +
+                     in_quotes(call[2]));
     return;
   }
   const auto consumers = group.consumers();
@@ -152,8 +153,6 @@ void reply_group_in_full(Call& call, const ConsumerGroup& group, std::uint64_t c
   }
 }
 
-}  // namespace
-
 void reply_groups_in_full(Call& call, Object& object, std::uint64_t count) {
   const auto names = ConsumerGroup::names(object);
   call.reply.array(names.size());
@@ -162,10 +161,99 @@ void reply_groups_in_full(Call& call, Object& object, std::uint64_t count) {
   }
 }
 
-CommandRows group_info_commands() {
+// ---------------------------------------------------------------- the stream itself
+
+void reply_first(Call& call, std::string_view name, const Stream& stream, bool from_end) {
+  call.reply.bulk(name);
+  bool found = false;
+  const auto reply = [&](const StreamId& id, const DottedCell& cell) {
+    found = true;
+    reply_entry(call.reply, id, stream_entries(cell).front());
+    return false;
+  };
+  from_end ? stream.for_each_back({}, last_stream_id, reply)
+           : stream.for_each({}, last_stream_id, reply);
+  if (!found) {
+    call.reply.nil();
+  }
+}
+
+StreamId first_entry(const Stream& stream) {
+  StreamId first;
+  stream.for_each({}, last_stream_id, [&](const StreamId& id, const DottedCell&) {
+    first = id;
+    return false;
+  });
+  return first;
+}
+
+void xinfo_stream(Call& call) {
+  auto object = call.object(call[2], ObjectType::stream);
+  if (!object) {
+    return;
+  }
+  if (!object->exists()) {
+    call.reply.error("ERR no such key");
+    return;
+  }
+  const bool full = call.size() > 3;
+  const bool has_count = call.size() == 6 && is_word(call[4], "COUNT");
+  if (full && (!is_word(call[3], "FULL") || (call.size() != 4 && !has_count))) {
+    call.wrong_subcommand();
+    return;
+  }
+  constexpr std::int64_t usual_count = 10;
+  auto count = has_count ? call.integer(5) : std::optional(usual_count);
+  if (!count) {
+    return;
+  }
+  const Stream stream(*object);
+  const StreamState state = stream.counted_state();
+  const auto integer = [&](std::string_view name, std::uint64_t value) {
+    call.reply.bulk(name);
+    call.reply.integer(static_cast<std::int64_t>(value));
+  };
+  const auto id = [&](std::string_view name, const StreamId& value) {
+    call.reply.bulk(name);
+    call.reply.bulk(stream_id_text(value));
+  };
+  // Redis keeps up to 100 entries in a node of its tree.
+  constexpr std::uint64_t in_node = 100;
+  const std::uint64_t nodes = (stream.size() + in_node - 1) / in_node;
+  call.reply.map(full ? 9 : 10);
+  integer("length", stream.size());
+  integer("radix-tree-keys", nodes);
+  integer("radix-tree-nodes", nodes + 1);
+  id("last-generated-id", state.last);
+  id("max-deleted-entry-id", state.deleted);
+  integer("entries-added", state.added);
+  id("recorded-first-entry-id", first_entry(stream));
+  if (!full) {
+    integer("groups", ConsumerGroup::names(*object).size());
+    reply_first(call, "first-entry", stream, false);
+    reply_first(call, "last-entry", stream, true);
+    return;
+  }
+  const auto shown = static_cast<std::uint64_t>(*count < 0 ? usual_count : *count);
+  EntryList entries(call, shown);
+  stream.for_each({}, last_stream_id, [&](const StreamId& entry, const DottedCell& cell) {
+    return entries.add(entry, cell);
+  });
+  call.reply.bulk("entries");
+  entries.write(call.reply);
+  call.reply.bulk("groups");
+  reply_groups_in_full(call, *object, shown);
+}
+
+}  // namespace
+
+CommandRows stream_info_commands() {
   using enum CommandFlag;
   // clang-format off
   static constexpr CommandInfo rows[] = {
+    {"xinfo", nullptr, -2, no_flags, no_keys,
+     Group::stream, "5.0.0", ReplyShape::mixed, "subcommand [argument ...]",
+     "Information about streams", "that of the subcommand"},
     {"xinfo|consumers", xinfo_consumers, 4, readonly | on_data, key_range(2, 2, 1, "RO access"),
      Group::stream, "5.0.0", ReplyShape::array, "key group",
      "The consumers of a group",
@@ -174,6 +262,14 @@ CommandRows group_info_commands() {
      Group::stream, "5.0.0", ReplyShape::array, "key",
      "The consumer groups of a stream",
      "O(C) for the consumers; O(N) for the pending entries until they have an index"},
+    {"xinfo|help", container_help, 2, loading | stale | on_data, no_keys,
+     Group::stream, "5.0.0", ReplyShape::text, "",
+     "Explains the subcommands", "O(1)"},
+    {"xinfo|stream", xinfo_stream, -3, readonly | on_data, key_range(2, 2, 1, "RO access"),
+     Group::stream, "5.0.0", ReplyShape::map, "key [FULL [COUNT count]]",
+     "Information about a stream; with FULL also its first entries",
+     "O(log N); with FULL O(COUNT), and O(N) for the pending entries",
+     "Shows the entries that this node has seen."},
   };
   // clang-format on
   return rows;
