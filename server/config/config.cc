@@ -287,7 +287,7 @@ void read_redis_settings(Reader& reader, resp::LastingSettings& settings) {
                       "is no number of microseconds; -1 turns the log off");
     }
   }
-  reader.number("--slowlog-max-len", settings.slow_commands, 0, resp::SlowLog::most_entries);
+  reader.number("--slowlog-max-len", settings.slow_commands, 0, resp::SlowLog::max_entries);
   reader.number("--latency-monitor-threshold", settings.delay_ms, 0, no_limit);
   reader.number("--busy-reply-threshold", settings.busy_after_ms, 0, no_limit);
   reader.number("--tracking-table-max-keys", settings.tracked_keys, 0, no_limit);

@@ -58,7 +58,7 @@ resp::Options redis_options(const NodeResources& node, resp::AccessTools& access
     options.member_address = advertised_address(config, *node.sockets.resp, config.advertise_resp);
   }
   if (config.advertise_resp) {
-    options.told_address = net::to_string(*config.advertise_resp);
+    options.advertised_address = net::to_string(*config.advertise_resp);
   }
   options.pace.turn_us = config.turn_us;
   options.start_long = CommandThread::start;

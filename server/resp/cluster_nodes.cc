@@ -43,7 +43,7 @@ unsigned shared_parts(std::string_view one, std::string_view other) {
 std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
                                   const Session& session) {
   const std::uint64_t self = server.backend().replica().node();
-  const std::string& told = server.options().told_address;
+  const std::string& advertised = server.options().advertised_address;
   const std::string_view client = split_address(session.remote()).host;
   std::vector<shard::Member> members = route.members;
   std::ranges::sort(members, std::less<>(), [&](const shard::Member& one) {
@@ -58,9 +58,9 @@ std::vector<ClusterNode> nodes_of(const shard::Route& route, Server& server,
     }
     const bool has_own_address =
         !is_asked || session.proxy() != nullptr || session.local().starts_with('/');
-    const auto [host, port] = split_address(has_own_address ? member.resp_address
-                                            : told.empty()  ? session.local()
-                                                            : told);
+    const auto [host, port] = split_address(has_own_address      ? member.resp_address
+                                            : advertised.empty() ? session.local()
+                                                                 : advertised);
     ClusterNode node{cluster_id(member.node), std::string(host), port, is_asked, member.is_ready};
     const auto same = std::ranges::find_if(nodes, [&](const ClusterNode& other) {
       return other.host == node.host && other.port == node.port;

@@ -20,8 +20,8 @@ KeySampler::Sample KeySampler::sample_keys(replica::Transaction& transaction, st
   Sample sample;
   std::uint64_t cursor = 0;
   std::int64_t looks = 4;
-  for (int pages = 0; pages < max_pages && sample.keys < most_keys; ++pages, looks *= 2) {
-    const auto count = static_cast<std::size_t>(std::min(looks, most_keys - sample.keys));
+  for (int pages = 0; pages < max_pages && sample.keys < max_keys; ++pages, looks *= 2) {
+    const auto count = static_cast<std::size_t>(std::min(looks, max_keys - sample.keys));
     const auto page = replica::scan(transaction, db, cursor, count);
     for (const replica::ListedKey& key : page.keys) {
       ++sample.keys;
@@ -66,9 +66,9 @@ KeyFigures KeySampler::figures(replica::Transaction& transaction, std::uint8_t d
   Sample& latest = latest_[db];
   if (keys == 0) {
     latest = {};
-  } else if (keys <= most_keys || now_us >= latest.serves_until_us) {
+  } else if (keys <= max_keys || now_us >= latest.serves_until_us) {
     latest = sample_keys(transaction, db, is_late);
-    const bool may_serve = keys > most_keys && !latest.has_all_keys && !transaction.error();
+    const bool may_serve = keys > max_keys && !latest.has_all_keys && !transaction.error();
     latest.serves_until_us = may_serve ? now_us + replica::second_us : 0;
   }
   const bool misses_deadlines = keys > 0 && latest.expiring == 0 && !latest.has_all_keys;

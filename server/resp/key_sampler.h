@@ -21,7 +21,7 @@ struct KeyFigures {
 // Runs on: main thread.
 class KeySampler {
  public:
-  static constexpr std::int64_t most_keys = 256;  // of a sample
+  static constexpr std::int64_t max_keys = 256;  // of a sample
 
   // The search ends when `is_late` is true.
   using IsLate = std::function<bool()>;

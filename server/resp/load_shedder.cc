@@ -7,9 +7,9 @@ namespace starling::resp {
 
 void LoadShedder::Client::sample(std::size_t buffered_bytes, std::size_t unread_bytes,
                                  std::uint64_t now_us) {
-  constexpr unsigned least_peaks = 5;  // samples are rare if commands are slow
-  constexpr std::uint64_t least_growth_us = 10'000'000;
-  constexpr std::uint64_t least_delay_us = 2'000'000;
+  constexpr unsigned min_peaks = 5;  // samples are rare if commands are slow
+  constexpr std::uint64_t min_growth_us = 10'000'000;
+  constexpr std::uint64_t min_delay_us = 2'000'000;
   const std::size_t backlog = buffered_bytes + unread_bytes;
   if (const std::uint64_t elapsed_us = now_us - sampled_us_; elapsed_us >= sample_period_us) {
     const std::uint64_t served = received_bytes_ - buffered_bytes - served_bytes_;
@@ -21,9 +21,9 @@ void LoadShedder::Client::sample(std::size_t buffered_bytes, std::size_t unread_
     }
     served_bytes_ += served;
     sampled_us_ = now_us;
-    set_unbounded(peaks_ >= least_peaks && (is_unbounded_ || has_grown_) &&
-                  now_us >= first_peak_us_ + least_growth_us &&
-                  backlog > served * least_delay_us / elapsed_us);
+    set_unbounded(peaks_ >= min_peaks && (is_unbounded_ || has_grown_) &&
+                  now_us >= first_peak_us_ + min_growth_us &&
+                  backlog > served * min_delay_us / elapsed_us);
   }
   if (backlog == 0) {
     peaks_ = 0;

@@ -16,10 +16,10 @@ namespace starling::resp {
 // Runs on: main thread.
 class RawStrings {
  public:
-  static constexpr std::size_t most = 1000;
+  static constexpr std::size_t max = 1000;
 
   void changed(const ObjectKey& key, std::string_view text) {
-    if (texts_.size() >= most) {
+    if (texts_.size() >= max) {
       texts_.clear();
     }
     texts_[key] = std::hash<std::string_view>()(text);

@@ -19,16 +19,14 @@ constexpr std::int64_t long_max = std::numeric_limits<std::int64_t>::max();
 struct Domain {
   enum class Kind : std::uint8_t { choice, number, memory, percentages, text };
   Kind kind = Kind::text;
-  std::int64_t least = 0;
-  std::int64_t most = 0;
+  std::int64_t min = 0;
+  std::int64_t max = 0;
   std::string_view choices;  // "no, yes"
 };
-constexpr Domain number(std::int64_t least, std::int64_t most = int_max) {
-  return {Domain::Kind::number, least, most, {}};
+constexpr Domain number(std::int64_t min, std::int64_t max = int_max) {
+  return {Domain::Kind::number, min, max, {}};
 }
-constexpr Domain memory(std::int64_t least = 0) {
-  return {Domain::Kind::memory, least, long_max, {}};
-}
+constexpr Domain memory(std::int64_t min = 0) { return {Domain::Kind::memory, min, long_max, {}}; }
 constexpr Domain one_of(std::string_view choices) { return {Domain::Kind::choice, 0, 0, choices}; }
 constexpr Domain yes_no = one_of("yes, no");
 constexpr Domain percentages = {Domain::Kind::percentages, 0, 100, {}};
@@ -250,9 +248,9 @@ std::expected<std::string, std::string> choose(const Domain& domain, const std::
 }
 
 std::expected<std::string, std::string> between(const Domain& domain, std::int64_t value) {
-  if (value < domain.least || value > domain.most) {
-    return std::unexpected("argument must be between " + std::to_string(domain.least) + " and " +
-                           std::to_string(domain.most) + " inclusive");
+  if (value < domain.min || value > domain.max) {
+    return std::unexpected("argument must be between " + std::to_string(domain.min) + " and " +
+                           std::to_string(domain.max) + " inclusive");
   }
   return std::to_string(value);
 }
@@ -286,13 +284,13 @@ std::optional<std::uint64_t> parse_memory(std::string_view text) {
   if (found == units.end()) {
     return std::nullopt;
   }
-  constexpr std::uint64_t most = std::numeric_limits<std::uint64_t>::max();
+  constexpr std::uint64_t max = std::numeric_limits<std::uint64_t>::max();
   std::uint64_t number = 0;
   const char* const begin = text.data();
   if (digits > 0 && std::from_chars(begin, begin + digits, number).ec != std::errc()) {
-    return most;
+    return max;
   }
-  return number > most / found->second ? most : number * found->second;
+  return number > max / found->second ? max : number * found->second;
 }
 
 std::optional<std::vector<Percentage>> parse_percentages(std::string_view text) {

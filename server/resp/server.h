@@ -62,7 +62,7 @@ struct Options {
   bool as_cluster = false;   // answers as a Redis Cluster even without shards
   std::string cluster_name = "starling";
   std::string member_address;         // under which the members name this node to clients
-  std::string told_address;           // for clients; empty: the address that they have used
+  std::string advertised_address;     // for clients; empty: the address that they have used
   std::size_t max_long_commands = 4;  // at a time; more of them wait
   // A command that looks at more cells runs cooperatively. Without `start_long` it runs like any
   // other.

@@ -29,8 +29,8 @@ bool is_unknown(const std::vector<std::pair<std::string, std::string>>& all,
 struct NumberSetting {
   std::string_view name;
   std::string_view old_name;  // an alias; empty if there is none
-  std::int64_t least;
-  std::int64_t most;
+  std::int64_t min;
+  std::int64_t max;
   std::string (*get)(Server&);
   void (*set)(Server&, std::int64_t);
 };
@@ -40,10 +40,10 @@ constexpr auto number_settings = std::to_array<NumberSetting>({
     {"slowlog-log-slower-than", "", -1, unbounded,
      [](Server& server) { return std::to_string(server.slow_log().threshold_us); },
      [](Server& server, std::int64_t us) { server.slow_log().threshold_us = us; }},
-    {"slowlog-max-len", "", 0, SlowLog::most_entries,
-     [](Server& server) { return std::to_string(server.slow_log().most()); },
+    {"slowlog-max-len", "", 0, SlowLog::max_entries,
+     [](Server& server) { return std::to_string(server.slow_log().max_size()); },
      [](Server& server, std::int64_t count) {
-       server.slow_log().keep(static_cast<std::size_t>(count));
+       server.slow_log().set_max_size(static_cast<std::size_t>(count));
      }},
     {"latency-monitor-threshold", "", 0, unbounded,
      [](Server& server) { return std::to_string(server.latency_monitor().threshold_ms); },
@@ -56,9 +56,9 @@ constexpr auto number_settings = std::to_array<NumberSetting>({
        server.scripts().busy_after_ms = static_cast<std::uint64_t>(ms);
      }},
     {"tracking-table-max-keys", "", 0, unbounded,
-     [](Server& server) { return std::to_string(server.client_tracking().most_keys()); },
+     [](Server& server) { return std::to_string(server.client_tracking().max_keys()); },
      [](Server& server, std::int64_t count) {
-       server.client_tracking().limit_keys(static_cast<std::size_t>(count));
+       server.client_tracking().set_max_keys(static_cast<std::size_t>(count));
      }},
 });
 
@@ -135,10 +135,9 @@ std::expected<void, std::string> check(std::string_view name, std::string_view v
     if (!number) {
       return std::unexpected(failed(name, "argument couldn't be parsed into an integer"));
     }
-    if (*number < range->least || *number > range->most) {
-      return std::unexpected(failed(name, "argument must be between " +
-                                              std::to_string(range->least) + " and " +
-                                              std::to_string(range->most) + " inclusive"));
+    if (*number < range->min || *number > range->max) {
+      return std::unexpected(failed(name, "argument must be between " + std::to_string(range->min) +
+                                              " and " + std::to_string(range->max) + " inclusive"));
     }
     return {};
   }
@@ -181,7 +180,7 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
   add("max-data", std::to_string(facts.data_bound.max_bytes));
   add("maxmemory", std::to_string(facts.maxmemory()));
   add("maxmemory-policy", std::string(replica::policy_name(facts.data_bound.policy)));
-  add("notify-keyspace-events", server.key_events().asked_for());
+  add("notify-keyspace-events", server.key_events().classes());
   add("requirepass", server.users().default_user()->needs_no_password ? "" : std::string(redacted));
   add("port", std::to_string(facts.port));
   add("proto-max-bulk-len", std::to_string(server.parser_limits().bulk));
@@ -199,12 +198,12 @@ std::vector<std::pair<std::string, std::string>> settings(Server& server) {
 }
 
 void use_settings(Server& server, const LastingSettings& settings) {
-  (void)server.key_events().ask_for(settings.key_events);
+  (void)server.key_events().set_classes(settings.key_events);
   server.slow_log().threshold_us = settings.slow_us;
-  server.slow_log().keep(settings.slow_commands);
+  server.slow_log().set_max_size(settings.slow_commands);
   server.latency_monitor().threshold_ms = settings.delay_ms;
   server.scripts().busy_after_ms = settings.busy_after_ms;
-  server.client_tracking().limit_keys(settings.tracked_keys);
+  server.client_tracking().set_max_keys(settings.tracked_keys);
 }
 
 std::expected<void, std::string> change_settings(Server& server, const NewSettings& wanted) {
@@ -244,10 +243,10 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
     if (const NumberSetting* const number = find_number_setting(name)) {
       number->set(server, *parse_integer(value));
     } else if (name == "acllog-max-len") {
-      server.users().denials().keep(static_cast<std::size_t>(*parse_integer(value)));
+      server.users().denials().set_max_size(static_cast<std::size_t>(*parse_integer(value)));
       server.redis_parameters().set(name, value);
     } else if (name == "notify-keyspace-events") {
-      (void)server.key_events().ask_for(value);
+      (void)server.key_events().set_classes(value);
     } else if (RedisParameters::takes_values(name)) {
       server.redis_parameters().set(name, value);
     }

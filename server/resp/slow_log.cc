@@ -7,14 +7,14 @@ namespace {
 
 // The limits of Redis.
 constexpr std::size_t max_args = 32;
-constexpr std::size_t most_bytes = 128;
+constexpr std::size_t max_bytes = 128;
 
 std::string shortened(std::string_view arg) {
-  if (arg.size() <= most_bytes) {
+  if (arg.size() <= max_bytes) {
     return std::string(arg);
   }
-  return std::string(arg.substr(0, most_bytes)) + "... (" +
-         std::to_string(arg.size() - most_bytes) + " more bytes)";
+  return std::string(arg.substr(0, max_bytes)) + "... (" + std::to_string(arg.size() - max_bytes) +
+         " more bytes)";
 }
 
 }  // namespace
@@ -34,12 +34,12 @@ void SlowLog::note(const CommandInfo& info, std::span<const std::string_view> ar
     entry.args.push_back("... (" + std::to_string(args.size() - max_args + 1) + " more arguments)");
   }
   entries_.push_front(std::move(entry));
-  keep(most_);
+  set_max_size(max_size_);
 }
 
-void SlowLog::keep(std::size_t most) {
-  most_ = most;
-  while (entries_.size() > most_) {
+void SlowLog::set_max_size(std::size_t max) {
+  max_size_ = max;
+  while (entries_.size() > max_size_) {
     entries_.pop_back();
   }
 }

@@ -16,7 +16,7 @@ namespace starling::resp {
 // Bounded: old entries go, and of a long request only the first arguments are kept.
 class SlowLog {
  public:
-  static constexpr std::int64_t most_entries = 100'000;
+  static constexpr std::int64_t max_entries = 100'000;
 
   struct Entry {
     std::uint64_t id = 0;
@@ -36,13 +36,13 @@ class SlowLog {
   void note(const CommandInfo& info, std::span<const std::string_view> args, std::uint64_t took_us,
             std::uint64_t unix_s, const Client& client);
   void clear() { entries_.clear(); }
-  void keep(std::size_t most);
-  [[nodiscard]] std::size_t most() const { return most_; }
+  void set_max_size(std::size_t max_size);
+  [[nodiscard]] std::size_t max_size() const { return max_size_; }
   // Newest first.
   [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }
 
  private:
-  std::size_t most_ = 128;
+  std::size_t max_size_ = 128;
   std::uint64_t next_id_ = 0;
   std::deque<Entry> entries_;
 };

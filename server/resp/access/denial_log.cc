@@ -29,12 +29,12 @@ void DenialLog::note(Entry entry) {
     entries_.erase(same);
   }
   entries_.push_front(std::move(entry));
-  keep(most_);
+  set_max_size(max_size_);
 }
 
-void DenialLog::keep(std::size_t most) {
-  most_ = most;
-  entries_.resize(std::min(entries_.size(), most_));
+void DenialLog::set_max_size(std::size_t max) {
+  max_size_ = max;
+  entries_.resize(std::min(entries_.size(), max_size_));
 }
 
 }  // namespace starling::resp

@@ -26,13 +26,13 @@ class DenialLog {
 
   void note(Entry entry);
   void clear() { entries_.clear(); }
-  void keep(std::size_t most);                                                 // acllog-max-len
+  void set_max_size(std::size_t max_size);                                     // acllog-max-len
   [[nodiscard]] const std::deque<Entry>& entries() const { return entries_; }  // newest first
 
  private:
   std::deque<Entry> entries_;
   std::uint64_t next_id_ = 0;
-  std::size_t most_ = 128;
+  std::size_t max_size_ = 128;
 };
 
 }  // namespace starling::resp

@@ -58,7 +58,7 @@ void Logins::ask(std::string_view remote, std::string_view user, std::string_vie
     return;
   }
   Address& address = addresses_[host];
-  if (address.waiting.size() >= most_waiting) {
+  if (address.waiting.size() >= max_waiting) {
     attempt.done({nullptr, true});
     return;
   }

@@ -46,7 +46,7 @@ class Logins {
   void go_on();
 
  private:
-  static constexpr std::size_t most_waiting = 64;  // from one address
+  static constexpr std::size_t max_waiting = 64;  // from one address
   static constexpr std::size_t max_addresses = 10'000;
   static constexpr std::size_t max_stale_users = 32;  // of one address
   static constexpr std::size_t max_known_wrong = 10'000;

@@ -67,7 +67,7 @@ std::optional<std::string> PasswordKeys::find(std::string_view digest, std::stri
 }
 
 void PasswordKeys::remember(std::string_view digest, std::string_view salt, std::string key) {
-  if (keys_.size() >= most_keys) {
+  if (keys_.size() >= max_keys) {
     keys_.clear();  // clients that connect again cost a derivation each
   }
   keys_.insert_or_assign(fingerprint(digest, salt), std::move(key));

@@ -55,7 +55,7 @@ class PasswordKeys {
   [[nodiscard]] std::string fingerprint(std::string_view digest, std::string_view context);
 
  private:
-  static constexpr std::size_t most_keys = 10'000;
+  static constexpr std::size_t max_keys = 10'000;
 
   AccessTools* tools_;
   std::string secret_;

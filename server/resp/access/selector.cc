@@ -276,18 +276,18 @@ std::string Selector::describe_commands() const {
   }
   for (;;) {
     const CommandCatalog::Category* best = nullptr;
-    std::size_t least_wrong = 0;
-    std::size_t most_right = 0;
+    std::size_t min_wrong = 0;
+    std::size_t max_right = 0;
     for (const auto* category : categories) {
       const std::size_t allowed = (left & category->members).count();
       const std::size_t refused = category->members.count() - allowed;
       const std::size_t right = adds ? allowed : refused;
       const std::size_t wrong = adds ? refused : allowed;
-      if (right > wrong && (best == nullptr || wrong < least_wrong ||
-                            (wrong == least_wrong && right > most_right))) {
+      if (right > wrong &&
+          (best == nullptr || wrong < min_wrong || (wrong == min_wrong && right > max_right))) {
         best = category;
-        least_wrong = wrong;
-        most_right = right;
+        min_wrong = wrong;
+        max_right = right;
       }
     }
     if (best == nullptr) {

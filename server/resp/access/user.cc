@@ -176,18 +176,18 @@ bool User::allows_everything() const {
 
 Verdict User::check(const CommandInfo& info, std::span<const std::string_view> args) const {
   AccessRequest request(info, args);
-  Verdict told{Denial::command, 0};
+  Verdict closest{Denial::command, 0};
   for (const Selector& selector : selectors) {
     const Verdict verdict = selector.check(request);
     if (verdict.denial == Denial::none) {
       return verdict;
     }
-    if (verdict.denial > told.denial ||
-        (verdict.denial == told.denial && verdict.place > told.place)) {
-      told = verdict;
+    if (verdict.denial > closest.denial ||
+        (verdict.denial == closest.denial && verdict.place > closest.place)) {
+      closest = verdict;
     }
   }
-  return told;
+  return closest;
 }
 
 bool User::may_use_any_key(const CommandInfo& info, KeyUse use) const {

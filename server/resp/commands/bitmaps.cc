@@ -35,14 +35,14 @@ class Bits {
     }
   }
 
-  // Only up to `most` bytes from byte `first` on, which becomes byte 0.
-  Bits(const Object& object, std::size_t first, std::size_t most) {
+  // Only up to `max` bytes from byte `first` on, which becomes byte 0.
+  Bits(const Object& object, std::size_t first, std::size_t max) {
     if (object.is_bitmap()) {
-      copy_ = replica::read_bitmap(object, first, most);
+      copy_ = replica::read_bitmap(object, first, max);
       return;
     }
     *this = Bits(object);
-    const std::string_view part = bytes().substr(std::min(first, bytes().size()), most);
+    const std::string_view part = bytes().substr(std::min(first, bytes().size()), max);
     if (stored_) {
       stored_ = part;
     } else {
@@ -286,9 +286,9 @@ void bitpos(Call& call) {
     return;
   }
   // A bitmap is read in growing parts, because the bit is often near the start.
-  constexpr std::int64_t least_bits = 1024;
+  constexpr std::int64_t min_bits = 1024;
   for (std::int64_t done = 0; done < range->end && !call.tx->error();) {
-    const std::int64_t end = std::min(range->end, 2 * done + least_bits);
+    const std::int64_t end = std::min(range->end, 2 * done + min_bits);
     BitRange part = *range;
     part.base += done / 8;
     part.first = std::max<std::int64_t>(range->first - done, 0);

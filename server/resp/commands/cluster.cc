@@ -193,17 +193,17 @@ void count_keys_in_slot(Call& call) {
 
 void list_keys_in_slot(Call& call) {
   const auto slot = call.integer(2);
-  const auto most = slot ? call.integer(3) : std::nullopt;
-  if (!most) {
+  const auto max = slot ? call.integer(3) : std::nullopt;
+  if (!max) {
     return;
   }
-  if (*slot < 0 || *slot > last_slot || *most < 0) {
+  if (*slot < 0 || *slot > last_slot || *max < 0) {
     call.reply.error("ERR Invalid slot or number of keys");
     return;
   }
   std::vector<std::string> found;
   for_each_key(call, call.db, [&](std::string key) {
-    if (key_slot(key) == *slot && found.size() < static_cast<std::uint64_t>(*most)) {
+    if (key_slot(key) == *slot && found.size() < static_cast<std::uint64_t>(*max)) {
       found.push_back(std::move(key));
     }
   });

@@ -53,8 +53,8 @@ void config_set(Call& call) {
     call.syntax_error();
     return;
   }
-  constexpr std::size_t most = 64;  // more than there are options
-  if (call.size() > 2 * most) {
+  constexpr std::size_t max = 64;  // more than there are options
+  if (call.size() > 2 * max) {
     call.syntax_error();
     return;
   }
@@ -102,7 +102,7 @@ void config_resetstat(Call& call) {
 // ---------------------------------------------------------------- SLOWLOG
 
 void slowlog_get(Call& call) {
-  std::int64_t most = 10;
+  std::int64_t max = 10;
   if (call.size() > 3) {
     call.wrong_subcommand();
     return;
@@ -113,11 +113,11 @@ void slowlog_get(Call& call) {
       call.reply.error("ERR count should be greater than or equal to -1");
       return;
     }
-    most = *count;
+    max = *count;
   }
   const auto& entries = call.server.slow_log().entries();
   const std::size_t count =
-      most < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(most));
+      max < 0 ? entries.size() : std::min(entries.size(), static_cast<std::size_t>(max));
   call.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
     const SlowLog::Entry& entry = entries[i];

@@ -230,13 +230,13 @@ void reply_pending_summary(Call& call, const ConsumerGroup& group) {
 
 // XPENDING key group [[IDLE ms] first last count [consumer]]
 void xpending(Call& call) {
-  constexpr std::size_t most = 9;
+  constexpr std::size_t max = 9;
   const bool is_summary = call.size() == 3;
-  if (!is_summary && (call.size() < 6 || call.size() > most)) {
+  if (!is_summary && (call.size() < 6 || call.size() > max)) {
     call.syntax_error();
     return;
   }
-  std::int64_t least_idle = 0;
+  std::int64_t min_idle = 0;
   std::size_t at = 3;
   std::int64_t count = 0;
   std::optional<StreamRange> range;
@@ -250,7 +250,7 @@ void xpending(Call& call) {
         call.syntax_error();
         return;
       }
-      least_idle = *idle;
+      min_idle = *idle;
       at = 5;
     }
     const auto given = call.integer(at + 2);
@@ -274,7 +274,7 @@ void xpending(Call& call) {
   const std::uint64_t now = now_ms(call);
   std::vector<std::pair<StreamId, PendingEntry>> found;
   const auto add = [&](const StreamId& id, const PendingEntry& entry) {
-    if (idle_ms(now, entry.delivered_ms) >= least_idle) {
+    if (idle_ms(now, entry.delivered_ms) >= min_idle) {
       found.emplace_back(id, entry);
       call.tx->charge(entry.consumer.size());
     }

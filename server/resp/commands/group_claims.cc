@@ -23,7 +23,7 @@ using replica::Object;
 using replica::Stream;
 
 struct ClaimRule {
-  std::int64_t least_idle = 0;
+  std::int64_t min_idle = 0;
   std::uint64_t delivered_ms = 0;           // the new time of delivery
   std::optional<std::uint64_t> deliveries;  // nullopt: one more than before
   bool only_ids = false;                    // JUSTID, which is no delivery
@@ -52,7 +52,7 @@ class Claim {
   // enough.
   bool take(const StreamId& id, const DottedCell& entry,
             const std::optional<PendingEntry>& before) {
-    if (before && idle_ms(now_, before->delivered_ms) < rule_.least_idle) {
+    if (before && idle_ms(now_, before->delivered_ms) < rule_.min_idle) {
       return false;
     }
     // Redis counts one delivery for an entry that FORCE makes pending, and one for the claim.
@@ -83,7 +83,7 @@ class Claim {
   EntryList entries_;
 };
 
-std::optional<std::int64_t> least_idle(const Call& call) {
+std::optional<std::int64_t> min_idle(const Call& call) {
   const auto idle = parse_integer(call[4]);
   if (!idle) {
     call.reply.error("ERR Invalid min-idle-time argument for " + upper_case(call.name()));
@@ -155,7 +155,7 @@ std::optional<ClaimOptions> claim_options(const Call& call, std::uint64_t now) {
 void xclaim(Call& call) {
   NamedGroup named(call);
   const auto idle =
-      named.is_there(call) && call.elements_fit(3, call.size()) ? least_idle(call) : std::nullopt;
+      named.is_there(call) && call.elements_fit(3, call.size()) ? min_idle(call) : std::nullopt;
   const std::uint64_t now = now_ms(call);
   const auto options = idle ? claim_options(call, now) : std::nullopt;
   if (!options) {
@@ -184,7 +184,7 @@ void xclaim(Call& call) {
 
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
 void xautoclaim(Call& call) {
-  const auto idle = least_idle(call);
+  const auto idle = min_idle(call);
   const auto first = idle ? range_begin(call, 5) : std::nullopt;
   if (!first) {
     return;

@@ -186,9 +186,9 @@ void scan(Call& call) {
       return;
     }
   }
-  constexpr std::int64_t most = 100'000;  // about a second, in which no other client is served
+  constexpr std::int64_t max = 100'000;  // about a second, in which no other client is served
   replica::KeyPage page =
-      replica::scan(*call.tx, call.db, *cursor, static_cast<std::size_t>(std::min(count, most)));
+      replica::scan(*call.tx, call.db, *cursor, static_cast<std::size_t>(std::min(count, max)));
   std::erase_if(page.keys, [&](const replica::ListedKey& key) {
     return (pattern && !pattern->matches(key.key)) ||
            (wanted && upper_case(redis_type(key.type)) != *wanted);

@@ -16,7 +16,7 @@ struct LcsOptions {
   bool length = false;
   bool indexes = false;
   bool with_lengths = false;
-  std::int64_t least = 0;
+  std::int64_t min_length = 0;
 };
 
 std::optional<LcsOptions> lcs_options(const Call& call) {
@@ -29,11 +29,11 @@ std::optional<LcsOptions> lcs_options(const Call& call) {
     } else if (is_word(call[i], "WITHMATCHLEN")) {
       options.with_lengths = true;
     } else if (is_word(call[i], "MINMATCHLEN") && i + 1 < call.size()) {
-      const auto least = call.integer(++i);
-      if (!least) {
+      const auto min_length = call.integer(++i);
+      if (!min_length) {
         return std::nullopt;
       }
-      options.least = std::max<std::int64_t>(*least, 0);
+      options.min_length = std::max<std::int64_t>(*min_length, 0);
     } else {
       call.syntax_error();
       return std::nullopt;
@@ -106,8 +106,8 @@ class LongestCommon {
 };
 
 void lcs(Call& call) {
-  constexpr std::size_t most_pairs =
-      16u << 20;  // takes about 50 ms, in which no other client is served
+  constexpr std::size_t max_pairs = 16u
+                                    << 20;  // takes about 50 ms, in which no other client is served
   const Object first = call.object(call[1]);
   const Object second = call.object(call[2]);
   if (!reads_as_string(first) || !reads_as_string(second)) {
@@ -120,10 +120,10 @@ void lcs(Call& call) {
   }
   const std::string a = text_of(first);
   const std::string b = text_of(second);
-  if (a.size() >= most_pairs || b.size() >= most_pairs ||
-      (a.size() + 1) * (b.size() + 1) > most_pairs) {
+  if (a.size() >= max_pairs || b.size() >= max_pairs ||
+      (a.size() + 1) * (b.size() + 1) > max_pairs) {
     call.reply.error("ERR the strings are too long for LCS: the product of their lengths may be " +
-                     std::to_string(most_pairs));
+                     std::to_string(max_pairs));
     return;
   }
   if (!call.tx->charge((a.size() + 1) * (b.size() + 1) * sizeof(std::uint16_t))) {
@@ -144,7 +144,7 @@ void lcs(Call& call) {
     return;
   }
   std::erase_if(matches, [&](const LongestCommon::Match& match) {
-    return match.size() < static_cast<std::size_t>(options->least);
+    return match.size() < static_cast<std::size_t>(options->min_length);
   });
   call.reply.map(2);
   call.reply.bulk("matches");

@@ -431,12 +431,12 @@ void lrem(Call& call) {
     return;
   }
   const bool from_right = *wanted < 0;
-  const std::uint64_t most =
+  const std::uint64_t max =
       from_right ? -static_cast<std::uint64_t>(*wanted) : static_cast<std::uint64_t>(*wanted);
   List list(*object);
   std::vector<List::Element> found;
   for (List::Match& match :
-       list.find(call[3], from_right ? ListEnd::right : ListEnd::left, zero_is_all(most))) {
+       list.find(call[3], from_right ? ListEnd::right : ListEnd::left, zero_is_all(max))) {
     found.push_back({std::move(match.position), {}});
   }
   list.remove(found);

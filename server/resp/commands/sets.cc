@@ -225,10 +225,10 @@ std::optional<std::vector<Object>> sets_at(Call& call, std::size_t first, std::s
   return sets;
 }
 
-// The elements of all sets, at most `most`.
+// The elements of all sets, at most `max`.
 // Reads the smallest set in ranges of hashes, so that few elements cost little if they are enough.
 Strings intersection(const std::vector<Object>& sets,
-                     std::size_t most = std::numeric_limits<std::size_t>::max()) {
+                     std::size_t max = std::numeric_limits<std::size_t>::max()) {
   constexpr std::uint64_t all_places = std::uint64_t{1} << 32;
   constexpr std::uint64_t elements_per_range = 512;
   const auto size = [](const Object& set) { return set.size(ObjectType::set); };
@@ -243,7 +243,7 @@ Strings intersection(const std::vector<Object>& sets,
     const Places places{static_cast<std::uint32_t>(i * all_places / ranges),
                         static_cast<std::uint32_t>((i + 1) * all_places / ranges - 1)};
     for (std::string& name : element_names(smallest, ObjectType::set, places)) {
-      if (found.size() == most || !smallest.transaction().step(sets.size())) {
+      if (found.size() == max || !smallest.transaction().step(sets.size())) {
         return found;
       }
       if (is_in_all(name)) {

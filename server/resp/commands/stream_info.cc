@@ -99,9 +99,9 @@ struct PendingSample {
   std::int64_t size = 0;
   std::vector<std::pair<StreamId, PendingEntry>> first;
 
-  void add(const Call& call, const StreamId& id, const PendingEntry& entry, std::uint64_t most) {
+  void add(const Call& call, const StreamId& id, const PendingEntry& entry, std::uint64_t max) {
     ++size;
-    if ((most == 0 || first.size() < most) && call.tx->charge(entry.consumer.size())) {
+    if ((max == 0 || first.size() < max) && call.tx->charge(entry.consumer.size())) {
       first.emplace_back(id, entry);
     }
   }

@@ -426,7 +426,7 @@ void xread(Call& call) {
                   {.after = std::move(after)});
   } else {
     if (Proxy* const proxy = call.session.proxy(); proxy != nullptr && proxy->runs_try()) {
-      proxy->note_read_after(std::move(after));
+      proxy->set_read_after(std::move(after));
     }
     call.reply.nil_array();
   }

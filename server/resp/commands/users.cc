@@ -337,7 +337,7 @@ void genpass(Call& call) {
 
 void show_denials(Call& call) {
   DenialLog& denials = call.server.users().denials();
-  std::int64_t most = 10;
+  std::int64_t max = 10;
   if (call.size() > 3) {
     call.wrong_subcommand();
     return;
@@ -352,9 +352,9 @@ void show_denials(Call& call) {
     if (!asked) {
       return;
     }
-    most = std::max<std::int64_t>(*asked, 0);
+    max = std::max<std::int64_t>(*asked, 0);
   }
-  const std::size_t count = std::min(denials.entries().size(), static_cast<std::size_t>(most));
+  const std::size_t count = std::min(denials.entries().size(), static_cast<std::size_t>(max));
   const std::uint64_t now_ms = call.server.backend().now().unix_ms;
   call.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {

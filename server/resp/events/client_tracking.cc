@@ -45,15 +45,15 @@ std::string message_about(std::span<const std::string_view> keys, Protocol proto
 // ---------------------------------------------------------------- who is tracked
 
 void ClientTracking::set_limits() {
-  constexpr std::size_t least = 16u << 20;
+  constexpr std::size_t min_bytes = 16u << 20;
   const std::size_t memory = server_.backend().facts().memory_limit;
   server_.backend().replica().tracked_keys().limit(
       {.keys = max_keys_ == 0 ? std::numeric_limits<std::size_t>::max() : max_keys_,
-       .bytes = std::max(least, memory / 8)});
+       .bytes = std::max(min_bytes, memory / 8)});
 }
 
-void ClientTracking::limit_keys(std::size_t most) {
-  max_keys_ = most;
+void ClientTracking::set_max_keys(std::size_t max) {
+  max_keys_ = max;
   if (any()) {
     set_limits();
   }

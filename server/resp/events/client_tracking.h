@@ -63,8 +63,8 @@ class ClientTracking {
   // Called after each tick, before the sessions are flushed.
   void end_tick();
 
-  void limit_keys(std::size_t most);  // 0: no limit but that of memory
-  [[nodiscard]] std::size_t most_keys() const { return max_keys_; }
+  void set_max_keys(std::size_t max);  // 0: no limit but that of memory
+  [[nodiscard]] std::size_t max_keys() const { return max_keys_; }
   [[nodiscard]] std::size_t clients() const { return clients_; }
   [[nodiscard]] std::size_t prefixes() const { return prefixes_.size(); }
 

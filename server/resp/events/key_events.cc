@@ -120,7 +120,7 @@ KeyEvent partial_delete(const ObjectKey& key, ObjectType type) {
 
 // ---------------------------------------------------------------- subscribed classes
 
-bool KeyEvents::ask_for(std::string_view letters) {
+bool KeyEvents::set_classes(std::string_view letters) {
   if (!are_event_letters(letters)) {
     return false;
   }
@@ -137,7 +137,7 @@ bool KeyEvents::ask_for(std::string_view letters) {
   return true;
 }
 
-std::string KeyEvents::asked_for() const {
+std::string KeyEvents::classes() const {
   if (!letters_.starts_with(letters_of_a)) {
     return letters_;
   }

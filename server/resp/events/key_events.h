@@ -54,8 +54,8 @@ class KeyEvents {
   KeyEvents(Backend& backend, PubSub& pubsub) : backend_(backend), pubsub_(pubsub) {}
 
   // Sets the event classes from letters such as "KEA", like Redis. False if a letter is unknown.
-  [[nodiscard]] bool ask_for(std::string_view letters);
-  [[nodiscard]] std::string asked_for() const;
+  [[nodiscard]] bool set_classes(std::string_view letters);
+  [[nodiscard]] std::string classes() const;
   static constexpr std::string_view not_a_letter =
       "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
 

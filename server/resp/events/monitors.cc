@@ -52,7 +52,7 @@ std::string Monitors::line(const Call& call, std::uint64_t unix_ms, std::string_
   std::string line = time.data() + std::string(from) + "]";
   for (std::size_t i = 0; i < call.size(); ++i) {
     line += ' ';
-    const std::size_t left = most_line_bytes - std::min(line.size(), most_line_bytes);
+    const std::size_t left = max_line_bytes - std::min(line.size(), max_line_bytes);
     if (left == 0) {
       line += "...";
       break;

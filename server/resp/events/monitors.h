@@ -13,11 +13,11 @@ struct Call;
 class Session;
 
 // A connection that reads too slowly is closed. A line hides passwords and has at most
-// `most_line_bytes` of its command. Commands that change the server itself are not shown.
+// `max_line_bytes` of its command. Commands that change the server itself are not shown.
 // Runs on: main thread.
 class Monitors {
  public:
-  static constexpr std::size_t most_line_bytes = 4096;
+  static constexpr std::size_t max_line_bytes = 4096;
   // The limit for all lines of one tick in memory, with a copy for each connection.
   static constexpr std::size_t max_unsent_bytes = 16u << 20;
 

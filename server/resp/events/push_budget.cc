@@ -11,7 +11,7 @@ bool PushBudget::push(Session& session, std::string_view message) {
   if (session.closing()) {
     return false;
   }
-  if (bytes_ + message.size() > most_bytes_ &&
+  if (bytes_ + message.size() > max_bytes_ &&
       session.replies().unsent_bytes() + message.size() > few_bytes) {
     ++closed_;
     session.close();
@@ -28,7 +28,7 @@ void PushBudget::end_tick() {
     backend_.log_line(true, std::to_string(closed_) +
                                 " subscribers or tracking clients were disconnected: their "
                                 "messages of one moment took more than " +
-                                std::to_string(most_bytes_ >> 20) +
+                                std::to_string(max_bytes_ >> 20) +
                                 " MiB together; publish smaller messages, spread the clients over "
                                 "more nodes, or raise --memory");
   }

@@ -14,8 +14,7 @@ class Session;
 // Runs on: main thread.
 class PushBudget {
  public:
-  PushBudget(Backend& backend, std::size_t most_bytes)
-      : backend_(backend), most_bytes_(most_bytes) {}
+  PushBudget(Backend& backend, std::size_t max_bytes) : backend_(backend), max_bytes_(max_bytes) {}
 
   // Gives the message to the session. Beyond the budget it closes the session instead, so that the
   // client notices the loss. A client that gets only a few bytes stays.
@@ -24,7 +23,7 @@ class PushBudget {
 
  private:
   Backend& backend_;
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
   std::size_t bytes_ = 0;   // of this tick
   std::size_t closed_ = 0;  // sessions, in this tick
 };

@@ -26,8 +26,8 @@ using Args = std::span<const std::string_view>;
 
 // Compares without regard to case, as Redis does for option words.
 [[nodiscard]] inline bool is_word(std::string_view argument, std::string_view upper_case_word) {
-  return std::ranges::equal(argument, upper_case_word, [](char said, char wanted) {
-    return (said >= 'a' && said <= 'z' ? said - 'a' + 'A' : said) == wanted;
+  return std::ranges::equal(argument, upper_case_word, [](char given, char wanted) {
+    return (given >= 'a' && given <= 'z' ? given - 'a' + 'A' : given) == wanted;
   });
 }
 

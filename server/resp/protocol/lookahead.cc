@@ -36,10 +36,10 @@ HintPlaces guess_hint_places(std::string_view name, std::size_t words) {
 
 }  // namespace
 
-Ahead look_ahead(std::string_view bytes, std::size_t most) {
+Ahead look_ahead(std::string_view bytes, std::size_t max) {
   Ahead ahead;
   ShortLines in(bytes);
-  for (; ahead.requests < most; ++ahead.requests) {
+  for (; ahead.requests < max; ++ahead.requests) {
     std::size_t words = 0;
     std::string_view word;
     if (!in.number('*', words) || (words > 0 && !in.word(word))) {

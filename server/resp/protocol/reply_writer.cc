@@ -268,10 +268,10 @@ void ReplyWriter::aggregate(char type, std::size_t count, std::size_t parts) {
 // Reserves memory for all parts, as if they were as long as the first one. Growing a large buffer
 // step by step would copy it, and other clients would wait for that.
 void ReplyWriter::make_room(std::size_t part_bytes) {
-  constexpr std::size_t frame = 16;       // $, digits, two line ends; and a margin for longer parts
-  constexpr std::size_t most = 64 << 20;  // a larger buffer grows as usual
-  const std::size_t each = std::min(part_bytes, most) + frame;
-  const std::size_t all = std::min(std::exchange(announced_, 0), most / each) * each;
+  constexpr std::size_t frame = 16;      // $, digits, two line ends; and a margin for longer parts
+  constexpr std::size_t max = 64 << 20;  // a larger buffer grows as usual
+  const std::size_t each = std::min(part_bytes, max) + frame;
+  const std::size_t all = std::min(std::exchange(announced_, 0), max / each) * each;
   out_.reserve(std::min(out_.size() + all, end_));
 }
 

@@ -78,8 +78,8 @@ RequestParser::Status RequestParser::read_in_steps(std::string_view bytes) {
 }
 
 void RequestParser::trim() {
-  constexpr std::size_t most_kept = 256;
-  if (at_boundary() && std::max(arguments_.capacity(), words_.capacity()) > most_kept) {
+  constexpr std::size_t max_kept = 256;
+  if (at_boundary() && std::max(arguments_.capacity(), words_.capacity()) > max_kept) {
     free_buffer(arguments_);
     free_buffer(words_);
     free_buffer(unquoted_);

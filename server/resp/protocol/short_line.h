@@ -18,13 +18,13 @@ class ShortLines {
   // A line of this kind with up to seven digits and no leading zero.
   [[nodiscard, gnu::always_inline]] bool number(char kind, std::size_t& value) {
     constexpr std::size_t shortest = 4;
-    constexpr std::size_t least_of_seven_digits = 1'000'000;
+    constexpr std::size_t min_seven_digits = 1'000'000;
     if (left() < shortest || at_[0] != kind || digit(at_[1]) > 9) {
       return false;
     }
     value = digit(at_[1]);
     for (at_ += 2; *at_ != '\r'; ++at_) {
-      if (digit(*at_) > 9 || value == 0 || value >= least_of_seven_digits || left() < 3) {
+      if (digit(*at_) > 9 || value == 0 || value >= min_seven_digits || left() < 3) {
         return false;
       }
       value = 10 * value + digit(*at_);

@@ -137,9 +137,9 @@ void ScriptOutput::take_messages(bool kept) {
     server_.backend().replica().batches().publish(std::move(messages));
   } else if (kept) {
     for (const auto& [channel, text, to_shard] : messages) {
-      const std::size_t told =
+      const std::size_t receivers =
           server_.pubsub().publish(to_shard ? Space::shard : Space::channel, channel, text);
-      server_.backend().want_tick(told * text.size());
+      server_.backend().want_tick(receivers * text.size());
     }
   }
 }

@@ -110,8 +110,8 @@ Scripts::BySha::value_type* Scripts::find(Call& call, std::string_view sha) {
 
 void Scripts::run(Call& call, BySha::value_type& script) {
   const scripts::ScriptHead& head = script.second.head;
-  const bool says_reads = (head.flags & scripts::script_flag::no_writes) != 0;
-  if (head.declares && !says_reads && call.info.has(flag::readonly)) {
+  const bool declares_reads = (head.flags & scripts::script_flag::no_writes) != 0;
+  if (head.declares && !declares_reads && call.info.has(flag::readonly)) {
     call.reply.error("ERR Can not execute a script with write flag using *_ro command.");
     return;
   }

@@ -46,7 +46,7 @@ class MultiState {
   void unwatch();
   [[nodiscard]] bool is_watching() const { return !watched_.empty() || has_lost_watches_; }
   // Strong keys are watched by the client's Proxy. One of them is enough to send EXEC there.
-  void watch_at_leader(ObjectKey key) { at_leader_ = std::move(key); }
+  void set_watch_at_leader(ObjectKey key) { at_leader_ = std::move(key); }
   [[nodiscard]] bool is_watching_at_leader() const { return at_leader_.has_value(); }
   // An earlier Proxy has watched keys for this client, so EXEC must fail.
   void lose_watches() { has_lost_watches_ = true; }

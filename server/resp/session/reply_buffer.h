@@ -43,7 +43,7 @@ class ReplyBuffer {
     (is_open_ || holds_pushes_ ? deferred_ : bytes_).append(message);
   }
   // They also wait while this is on, until the end of the next reply.
-  void hold_pushes(bool is_on) { holds_pushes_ = is_on; }
+  void set_holds_pushes(bool is_on) { holds_pushes_ = is_on; }
 
   void begin(std::size_t max_bytes) {
     is_open_ = true;

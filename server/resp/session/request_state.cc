@@ -27,7 +27,7 @@ void RequestState::record_call(const Call& call, const CallStart& start,
   const std::uint64_t took_us =
       busy_us.value_or(now_us() - (call.counts_wait ? arrived_us_ : start.us));
   if (Proxy* proxy = call.session.proxy()) [[unlikely]] {
-    proxy->note_duration(took_us);
+    proxy->set_duration(took_us);
     return;
   }
   CommandCounts& counts = server_.statistics().commands[&call.info];

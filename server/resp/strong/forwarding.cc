@@ -98,7 +98,7 @@ void track_reads(Session& session, const strong::RedisRequest& request) {
     }
   };
   (void)replica_of(session).run(remember, {}, server.backend().now());
-  session.replies().hold_pushes(true);
+  session.replies().set_holds_pushes(true);
 }
 
 // `keys` is as in strong::Answer.
@@ -283,7 +283,7 @@ void Forwarding::send(const CommandInfo& command, Args args) {
 
 bool Forwarding::deliver(const CommandInfo& command, Args args) {
   const replica::Forwarder::Result& result = *exchange_->result;
-  session_.replies().hold_pushes(false);
+  session_.replies().set_holds_pushes(false);
   if (result && result->replies.empty()) {
     return end_try(/*has_run=*/false);
   }
@@ -301,7 +301,7 @@ bool Forwarding::deliver(const CommandInfo& command, Args args) {
       track_script_reads(session_, result->results, exchange_->tracked_since);
     }
     if (command.has(flag::watches_keys) && reply.bytes.starts_with('+')) {
-      session_.multi().watch_at_leader({session_.db, args[1]});
+      session_.multi().set_watch_at_leader({session_.db, args[1]});
     }
   } else if (result.error().reason == wire::ErrorReason::outcome_unknown ||
              exchange_->is_abandoned) {

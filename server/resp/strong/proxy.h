@@ -39,9 +39,9 @@ class Proxy {
   }
 
   // -- for its session --
-  void note_duration(std::uint64_t took_us) { took_us_ = took_us; }
+  void set_duration(std::uint64_t took_us) { took_us_ = took_us; }
   void note_reads(const Call& call);  // of a command in a script
-  void note_read_after(std::vector<StreamId> ids) { read_after_ = std::move(ids); }  // of XREAD
+  void set_read_after(std::vector<StreamId> ids) { read_after_ = std::move(ids); }  // of XREAD
   void hand_back() { is_handed_back_ = true; }  // the caller begins the command again
   [[nodiscard]] bool runs_try() const { return options_.is_try; }
   void request_ended();

@@ -7,18 +7,18 @@
 
 namespace starling::resp {
 
-std::string quoted(std::string_view said, std::size_t longest) {
-  said = said.substr(0, longest);
-  return "'" + std::string(said.substr(0, said.find('\0'))) + "'";
+std::string quoted(std::string_view text, std::size_t max_size) {
+  text = text.substr(0, max_size);
+  return "'" + std::string(text.substr(0, text.find('\0'))) + "'";
 }
 
 std::string unknown_command(std::span<const std::string_view> args) {
-  constexpr std::size_t longest = 128;  // quotes and spaces included
-  std::string said;
-  for (std::size_t i = 1; i < args.size() && said.size() < longest; ++i) {
-    said += quoted(args[i], longest - said.size()) + " ";
+  constexpr std::size_t max_size = 128;  // quotes and spaces included
+  std::string text;
+  for (std::size_t i = 1; i < args.size() && text.size() < max_size; ++i) {
+    text += quoted(args[i], max_size - text.size()) + " ";
   }
-  return "ERR unknown command " + quoted(args[0]) + ", with args beginning with: " + said;
+  return "ERR unknown command " + quoted(args[0]) + ", with args beginning with: " + text;
 }
 
 std::optional<std::string> overlong_argument(std::span<const std::string_view> args,

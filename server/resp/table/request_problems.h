@@ -14,7 +14,7 @@ namespace starling::resp {
 
 // Quotes bytes of a client for an error text. Like Redis, it cuts them at a length and at the first
 // NUL.
-[[nodiscard]] std::string quoted(std::string_view said, std::size_t longest = 128);
+[[nodiscard]] std::string quoted(std::string_view text, std::size_t max_size = 128);
 
 // Redis's error text for a command that does not exist.
 [[nodiscard]] std::string unknown_command(std::span<const std::string_view> args);

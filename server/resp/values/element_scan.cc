@@ -98,7 +98,7 @@ struct ScanPage {
 // the next one has all the rest.
 ScanPage scan_page(const Object& object, ObjectType type, std::uint32_t first,
                    const ScanOptions& options) {
-  constexpr std::size_t most_bytes = 1 << 20;
+  constexpr std::size_t max_bytes = 1 << 20;
   ScanPage page{.places = {.first = first}};
   std::size_t bytes = 0;
   const auto count = [&](const Element& element) {
@@ -107,7 +107,7 @@ ScanPage scan_page(const Object& object, ObjectType type, std::uint32_t first,
   };
   if (object.size(type) <= static_cast<std::int64_t>(max_in_order)) {
     for_each_element(object, type, count, page.places);
-    if (bytes <= most_bytes) {
+    if (bytes <= max_bytes) {
       page.in_order = true;
       return page;
     }

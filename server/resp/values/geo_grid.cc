@@ -102,7 +102,7 @@ unsigned depth_for(const GeoArea& area) {
           : area.radius;
   reach_m *= area.unit_m;
   if (reach_m == 0) {
-    return GeoCell::most_depth;
+    return GeoCell::max_depth;
   }
   int depth = -1;
   for (; reach_m < half_equator_m; reach_m *= 2) {
@@ -110,7 +110,7 @@ unsigned depth_for(const GeoArea& area) {
   }
   const double latitude = std::fabs(area.center.latitude);
   depth -= latitude > 80 ? 2 : latitude > 66 ? 1 : 0;
-  return static_cast<unsigned>(std::clamp(depth, 1, static_cast<int>(GeoCell::most_depth)));
+  return static_cast<unsigned>(std::clamp(depth, 1, static_cast<int>(GeoCell::max_depth)));
 }
 
 double latitude_distance_m(double a, double b) {
@@ -120,14 +120,14 @@ double latitude_distance_m(double a, double b) {
 }  // namespace
 
 std::uint64_t GeoCell::first_score() const {
-  return interleaved(row, column) << (2 * (most_depth - depth));
+  return interleaved(row, column) << (2 * (max_depth - depth));
 }
 std::uint64_t GeoCell::end_score() const {
-  return (interleaved(row, column) + 1) << (2 * (most_depth - depth));
+  return (interleaved(row, column) + 1) << (2 * (max_depth - depth));
 }
 
 std::uint64_t geo_score(const GeoPlace& place) {
-  return cell_at(place, GeoCell::most_depth).first_score();
+  return cell_at(place, GeoCell::max_depth).first_score();
 }
 
 // Numbers beyond 64 bits convert as on the x86 machines of Redis.
@@ -156,8 +156,8 @@ std::string geohash(const GeoPlace& place) {
   constexpr std::string_view alphabet = "0123456789bcdefghjkmnpqrstuvwxyz";
   constexpr Degrees up_to_the_poles{-90, 90};
   const std::uint64_t bits =
-      interleaved(line_of(place.latitude, up_to_the_poles, GeoCell::most_depth),
-                  line_of(place.longitude, longitudes, GeoCell::most_depth));
+      interleaved(line_of(place.latitude, up_to_the_poles, GeoCell::max_depth),
+                  line_of(place.longitude, longitudes, GeoCell::max_depth));
   std::string text;
   for (unsigned left = 52; left >= 5; left -= 5) {
     text.push_back(alphabet[bits >> (left - 5) & 31U]);

@@ -19,10 +19,10 @@ inline constexpr double max_latitude = 85.05112878;
 // alternate in the score (geohash: Niemeyer 2008; Morton 1966), so all places of a cell have
 // adjacent scores.
 struct GeoCell {
-  static constexpr unsigned most_depth = 26;  // 52 bits, which a double holds
-  std::uint32_t row = 0;                      // from the south
-  std::uint32_t column = 0;                   // from the west
-  unsigned depth = most_depth;
+  static constexpr unsigned max_depth = 26;  // 52 bits, which a double holds
+  std::uint32_t row = 0;                     // from the south
+  std::uint32_t column = 0;                  // from the west
+  unsigned depth = max_depth;
 
   [[nodiscard]] std::uint64_t first_score() const;
   [[nodiscard]] std::uint64_t end_score() const;  // the first score behind the cell

@@ -22,7 +22,7 @@ constexpr std::int64_t few = 64;
 constexpr std::uint64_t window_bound = 32;
 // A choice takes about eight tries. Names that were chosen to have the same hash could make it fail
 // for long. After this many tries the choice takes any element.
-constexpr int most_tries = 1000;
+constexpr int max_tries = 1000;
 
 // Limits for one reply.
 constexpr std::int64_t max_choices = 1 << 20;
@@ -96,7 +96,7 @@ std::string Chooser::pick() {
     }
     return found;
   };
-  for (int tries = 0; tries < most_tries && !object_.transaction().error(); ++tries) {
+  for (int tries = 0; tries < max_tries && !object_.transaction().error(); ++tries) {
     const auto window = static_cast<std::uint32_t>(below(std::uint64_t{1} << bits));
     const unsigned width = 32 - bits;
     const auto first = static_cast<std::uint32_t>(std::uint64_t{window} << width);
@@ -219,8 +219,8 @@ void random_pairs(Call& call, ObjectType type, std::string_view with,
     return;
   }
   const bool pairs = call.size() == 4;
-  constexpr std::int64_t most_pairs = std::numeric_limits<std::int64_t>::max() / 2;
-  if (pairs && (*count > most_pairs || *count < -most_pairs)) {
+  constexpr std::int64_t max_pairs = std::numeric_limits<std::int64_t>::max() / 2;
+  if (pairs && (*count > max_pairs || *count < -max_pairs)) {
     call.reply.error("ERR value is out of range");
     return;
   }

@@ -16,8 +16,8 @@ void reply_entry(ReplyWriter& reply, const StreamId& id, const StreamEntry& entr
   }
 }
 
-EntryList::EntryList(const Call& call, std::uint64_t most)
-    : tx_(*call.tx), writer_(bytes_), most_(most) {
+EntryList::EntryList(const Call& call, std::uint64_t max)
+    : tx_(*call.tx), writer_(bytes_), max_count_(max) {
   writer_.set_protocol(call.reply.protocol());
   writer_.limit(call.server.options().max_reply_bytes);
   writer_.on_overflow([&call] { call.reply.overflow(); });
@@ -34,7 +34,7 @@ bool EntryList::add(const StreamId& id, const DottedCell& cell) {
   } else {
     std::ranges::for_each(stream_entries(cell), add_entry);
   }
-  return tx_.charge(bytes_.size() - before) && ++ids_ != most_;
+  return tx_.charge(bytes_.size() - before) && ++ids_ != max_count_;
 }
 
 StreamReader EntryList::add_next(const ObjectKey& key, const replica::Stream& stream,

@@ -18,8 +18,8 @@ void reply_entry(ReplyWriter& reply, const StreamId& id, const StreamEntry& entr
 // Gathers entries, because the header of their array needs their number.
 class EntryList {
  public:
-  // `most`: the number of IDs to take; 0: all.
-  EntryList(const Call& call, std::uint64_t most);
+  // `max`: the number of IDs to take; 0: all.
+  EntryList(const Call& call, std::uint64_t max);
   EntryList(const EntryList&) = delete;
   EntryList& operator=(const EntryList&) = delete;
   ~EntryList() = default;
@@ -39,7 +39,7 @@ class EntryList {
   replica::Transaction& tx_;
   std::string bytes_;
   ReplyWriter writer_;
-  std::uint64_t most_;
+  std::uint64_t max_count_;
   std::uint64_t ids_ = 0;
   std::size_t entries_ = 0;
 };

@@ -11,7 +11,7 @@ namespace {
 resp::Options as_cluster() {
   resp::Options options = usual_options();
   options.as_cluster = true;
-  options.told_address = "10.0.0.1:6380";
+  options.advertised_address = "10.0.0.1:6380";
   return options;
 }
 
