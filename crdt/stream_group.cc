@@ -205,10 +205,6 @@ ConsumerTimes consumer_times(const DottedCell& cell) {
 
 // ---------------------------------------------------------------- subkeys
 
-bool is_new_consumer(std::string_view subkey, std::string_view payload) {
-  return subkey.starts_with(consumer_prefix) && payload.ends_with('\1');
-}
-
 std::string group_subkey(std::string_view group) {
   return std::string(1, group_prefix).append(group);
 }

@@ -101,9 +101,6 @@ struct ConsumerTimes {
 
 // ---------------------------------------------------------------- subkeys
 
-// True for the write that creates a consumer.
-[[nodiscard]] bool is_new_consumer(std::string_view subkey, std::string_view payload);
-
 // 'g' name. The state of the stream itself has the empty subkey.
 inline constexpr char group_prefix = 'g';
 [[nodiscard]] std::string group_subkey(std::string_view group);

@@ -88,8 +88,6 @@ TEST_CASE("subkeys tell groups, consumers and pending entries apart") {
   CHECK(is_stream_delivery(group_subkey("g"), StreamGroup().encode(true)));
   CHECK_FALSE(is_stream_delivery(group_subkey("g"), StreamGroup().encode(false)));
   CHECK_FALSE(is_stream_delivery(pending_subkey("g", {1, 1}), encode_pending_entry({"c", 1, 1})));
-  CHECK(is_new_consumer(consumers_prefix("g") + "c", encode_consumer({5, 0}, true)));
-  CHECK_FALSE(is_new_consumer(consumers_prefix("g") + "c", encode_consumer({257, 1}, false)));
   CHECK_FALSE(pending_subkey("gg", {1, 1}).starts_with(pending_prefix("g")));
   CHECK(describe_group_cell(pending_subkey("g", {5, 1})) == "Entry 5-1 of group g was given out");
 }
