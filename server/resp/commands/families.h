@@ -52,7 +52,6 @@ using CommandRows = std::span<const CommandInfo>;
 [[nodiscard]] CommandRows stream_info_commands();
 [[nodiscard]] CommandRows tracking_commands();
 
-// In the order in which COMMAND and the rules of ACL LIST name them.
 inline constexpr CommandRows (*command_families[])() = {
     string_commands,
     lcs_commands,

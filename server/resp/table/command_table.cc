@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstddef>
+#include <string>
 #include <utility>
 
 #include "server/resp/commands/families.h"
@@ -41,6 +42,43 @@ std::string_view container_of(const CommandInfo& row) {
   return row.name.substr(0, row.name.find('|'));
 }
 
+// ACL LIST names commands in the order of the table, and shards compare a digest of that text, also
+// between versions. So this order is fixed. A new command needs no entry: it is sorted last.
+constexpr std::string_view released_order =
+    " get set setnx setex psetex getset getdel getex mget mset msetnx msetex delex delifeq digest "
+    "append strlen getrange setrange substr lcs incr decr incrby decrby incrbyfloat del unlink "
+    "exists type keys scan randomkey rename renamenx copy dump restore restore-asking touch sort "
+    "sort_ro object expire pexpire expireat pexpireat ttl pttl expiretime pexpiretime persist "
+    "dbsize flushdb flushall move swapdb hdel hexists hget hgetall hincrby hincrbyfloat hkeys "
+    "hlen hmget hmset hrandfield hscan hset hsetnx hstrlen hvals hexpire hpexpire hexpireat "
+    "hpexpireat httl hpttl hexpiretime hpexpiretime hpersist hgetdel hgetex hsetex sadd scard "
+    "sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop "
+    "srandmember srem sscan sunion sunionstore blmove blmpop blpop brpop brpoplpush lindex "
+    "linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim rpop rpoplpush rpush "
+    "rpushx bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard "
+    "zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange zrangebylex "
+    "zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank zremrangebyscore "
+    "zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore bitcount "
+    "bitfield bitfield_ro bitop bitpos getbit setbit pfadd pfcount pfdebug pfmerge geoadd geodist "
+    "geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch "
+    "geosearchstore xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending "
+    "xrange xread xreadgroup xrevrange xsetid xtrim json.set json.get json.mget json.mset "
+    "json.merge json.del json.forget json.clear json.type json.toggle json.numincrby "
+    "json.nummultby json.numpowby json.strappend json.strlen json.objkeys json.objlen "
+    "json.arrappend json.arrinsert json.arrindex json.arrlen json.arrpop json.arrtrim json.resp "
+    "json.debug multi exec discard watch unwatch subscribe unsubscribe psubscribe punsubscribe "
+    "publish ssubscribe sunsubscribe spublish pubsub ping echo quit reset auth hello select "
+    "client config command info time lastsave save bgsave bgrewriteaof role slowlog latency "
+    "memory wait monitor debug shutdown replicaof slaveof module eval evalsha eval_ro evalsha_ro "
+    "fcall fcall_ro script function cluster asking readonly readwrite acl crdt.explain crdt.why "
+    "crdt.horizon crdt.changes crdt.conflicts crdt.lost crdt.promote crdt.status crdt.report "
+    "crdt.services crdt.rwadd crdt.rwrem crdt.rwismember crdt.rwmembers crdt.rwcard crdt.dwenable "
+    "crdt.dwdisable crdt.dwget waitaof session sentinel client|caching client|getredir ";
+
+std::size_t rank_of(const CommandInfo& row) {
+  return released_order.find(" " + std::string(row.name) + " ");
+}
+
 // The rows of all families, and a hash table of them with open addressing.
 struct CommandTable {
   CommandTable() {
@@ -49,8 +87,10 @@ struct CommandTable {
         (row.name.contains('|') ? subcommands : commands).push_back(row);
       }
     }
-    std::ranges::sort(subcommands, {}, [](const CommandInfo& row) {
-      return std::pair(container_of(row), row.name);
+    const auto order = [](const CommandInfo& row) { return std::pair(rank_of(row), row.name); };
+    std::ranges::sort(commands, {}, order);
+    std::ranges::sort(subcommands, {}, [&](const CommandInfo& row) {
+      return std::pair(container_of(row), order(row));
     });
     for (CommandInfo& command : commands) {
       command.subcommands = std::ranges::equal_range(subcommands, command.name, {}, container_of);

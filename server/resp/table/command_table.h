@@ -221,7 +221,7 @@ struct CommandInfo {
   bool (*is_secret)(Args,
                     std::size_t index) = nullptr;  // true for an argument that no log may show
 
-  std::span<const CommandInfo> subcommands{};  // sorted by name; the table fills this in
+  std::span<const CommandInfo> subcommands{};  // the table fills this in
 
   [[nodiscard]] constexpr bool has(CommandFlag flag) const { return (flags & flag) != 0; }
   [[nodiscard]] constexpr bool has_any(std::uint64_t mask) const { return (flags & mask) != 0; }

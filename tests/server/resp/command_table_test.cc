@@ -150,6 +150,12 @@ TEST_CASE("every row is in the table, and has a handler or subcommands") {
   }
 }
 
+TEST_CASE("the table keeps the released order, on which the digest of users depends") {
+  CHECK(find_command("zadd") < find_command("zrange"));  // their rows are in different files
+  CHECK(find_command("zrange") < find_command("zrem"));
+  CHECK(find_by_full_name("client|getredir") < find_by_full_name("client|getname"));
+}
+
 TEST_CASE("every command says what it costs") {
   for_each_command([](const CommandInfo& facts, const CommandInfo*) {
     CAPTURE(facts.name);
