@@ -136,6 +136,9 @@ Result<void> PrefixMirror::round() {
   }
   TRY(follow_clocks());
   link_.note_success();
+  // The cursors cover the round. A side with a new disk would let a request with a token time out.
+  edge_.client().reset_session();
+  hub_.client().reset_session();
   if (was_scanning && !is_scanning()) {
     compared_streams_.clear();
     print_note(globals_, mirror_subject(plan_), "all keys are compared");
