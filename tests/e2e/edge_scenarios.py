@@ -152,7 +152,7 @@ def scenario_empty_disk(lab):
 
     for accident in lose_disk, lambda: run_all(edge, "SET shop:s text", "FLUSHALL"):
         with mirror(lab, edge, addresses(hub), "--adopt") as service:
-            service.await_note("all keys are compared", 2)
+            service.await_note("'shop:': all keys are compared")
         with mirror(lab, edge, addresses(hub)) as service:
             run_all(hub, "INCR catalog:version")
             await_equal([hub], [edge], "catalog:")

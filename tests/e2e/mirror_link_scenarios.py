@@ -155,6 +155,16 @@ def scenario_changes_do_not_resend_keys(lab):
         check(bytes_within(link, 6) < 3000, "the idle mirror sends more than its polls")
 
 
+def scenario_steady_writes_are_gathered(lab):
+    """keys that change all the time cross the link once in each interval"""
+    hub, edge = hub_and_edge(lab)
+    link, ticks = SlowLink(0), itertools.count()
+    with mirror_over(lab, link, edge, hub, "--up", "shop:") as mirror:
+        mirror.await_note("all keys are compared")
+        with repeated(lambda: run_all(edge, *(("SET", f"shop:{number}", next(ticks)) for number in range(100))), 0.05):
+            eventually(lambda: bytes_within(link, 3) < 80_000 and ask(hub, "DBSIZE") == 100, "the traffic is that of three rounds")
+
+
 def scenario_stream_that_grows_during_its_first_copy(lab):
     """a worker that follows with XREAD gets every entry, and afterwards only new entries cross the link"""
     hub, edge = hub_and_edge(lab)

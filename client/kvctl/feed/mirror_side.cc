@@ -32,6 +32,7 @@ MirrorSide::MirrorSide(Role role, const Options& options, WatchOptions scope, Mi
 
 void MirrorSide::follow(std::string cursor) {
   expects_reset_ = cursor.empty();
+  was_caught_up_ = false;
   first_page_.reset();
   watch_ = client_.watch(
       {.prefix = scope_.prefix, .db = scope_.db, .cursor = std::move(cursor), .names_ttls = true});
@@ -84,6 +85,7 @@ Result<std::vector<KeyChange>> MirrorSide::next(std::chrono::milliseconds timeou
                                  ErrorReason::cursor_expired});
   }
   erase(KeyChange::Kind::synced);
+  was_caught_up_ = watch_.is_caught_up();
   page_size_.note_page(changes->size(), bytes);
   for (KeyChange& change : *changes) {
     change.expires_at_ms = expiry_of(change.expires_at_ms);

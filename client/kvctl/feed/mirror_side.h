@@ -36,7 +36,8 @@ class MirrorSide {
   // feed has to begin again, also after a flush.
   [[nodiscard]] Result<std::vector<KeyChange>> next(std::chrono::milliseconds timeout = {});
   [[nodiscard]] std::string cursor() const { return watch_.cursor(); }
-  [[nodiscard]] bool is_caught_up() const { return !first_page_ && watch_.is_caught_up(); }
+  // At the last `next`. A later `run` sees more, if only the writes of the mirror itself.
+  [[nodiscard]] bool is_caught_up() const { return !first_page_ && was_caught_up_; }
   [[nodiscard]] bool is_scanning() const { return !watch_.is_synced(); }
 
   [[nodiscard]] Result<RedisReplies> run(std::vector<RedisCommand> commands);
@@ -68,6 +69,7 @@ class MirrorSide {
   Client client_;
   Watch watch_ = client_.watch(scope_);
   bool expects_reset_ = true;
+  bool was_caught_up_ = false;
   std::optional<std::vector<KeyChange>> first_page_;
   PageSize page_size_{2048};
   std::uint64_t bytes_sent_ = 0;
