@@ -71,16 +71,22 @@ ServiceFinding finding_of_down_service(const ReportedService& service) {
 
 ServiceFinding finding_of_running_service(const ReportedService& service) {
   constexpr std::uint64_t max_lag_ms = 60'000;  // as in deploy/monitoring/alerts.yml
-  const std::string_view other_side = service.text("service") == "mqtt" ? "broker" : "hub";
+  const bool is_bridge = service.text("service") == "mqtt";
   if (const std::string& problem = service.text("problem"); !problem.empty()) {
+    const std::string_view place = !is_bridge ? "this node, the hub and the link to it"
+                                   : problem.starts_with("the broker")
+                                       ? "the broker and the link to it"
+                                       : "the node";
     return {fmt::format("{} is interrupted ({}): {}", service.title(), service.figures(), problem),
-            fmt::format("check the {} and the link to it; the service keeps trying", other_side)};
+            fmt::format("check {}; the service keeps trying", place)};
   }
   if (service.number("lag_ms") > max_lag_ms) {
-    return {fmt::format("{} is behind: {}", service.title(), service.figures()),
-            fmt::format("if the lag keeps growing, the link to the {} is too slow for the changes: "
-                        "copy fewer keys, or write them less often",
-                        other_side)};
+    return {
+        fmt::format("{} is behind: {}", service.title(), service.figures()),
+        fmt::format(
+            "if the lag keeps growing, a node or the link to the {} is too slow for the changes: "
+            "copy fewer keys, or write them less often",
+            is_bridge ? "broker" : "hub")};
   }
   return {fmt::format("{}: {}", service.title(), service.figures()), {}};
 }
@@ -95,10 +101,11 @@ void add_loss_findings(const ReportedService& service, std::vector<ServiceFindin
     findings.push_back({text, "shrink or delete such a key, or raise the limit that it exceeds"});
   }
   if (const std::uint64_t dropped = service.number("dropped"); dropped > 0) {
-    findings.push_back({fmt::format("{} has lost {} message{} since its start", service.title(),
-                                    dropped, dropped == 1 ? "" : "s"),
-                        "its log names the cause: the node refused them, or the broker dropped "
-                        "them. A restart of the service begins a new count"});
+    findings.push_back(
+        {fmt::format("{} has lost {} message{} since its start", service.title(), dropped,
+                     dropped == 1 ? "" : "s"),
+         "its log names the cause: the node refused them, or the broker dropped "
+         "them. The true number may be higher. A restart of the service begins a new count"});
   }
 }
 
