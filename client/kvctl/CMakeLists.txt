@@ -139,7 +139,9 @@ starling_library(starling_cli
     feed/mirror_side.cc
     feed/mirror_start.cc
     feed/mirror_state.cc
+    feed/mqtt_cluster.cc
     feed/mqtt_command.cc
+    feed/mqtt_loops.cc
     feed/mqtt_publisher.cc
     feed/mqtt_session.cc
     feed/mqtt_status.cc

@@ -37,6 +37,11 @@ class Broker:
         self.process.kill()
         self.process.wait()
 
+    def restart(self):
+        self.process.terminate()
+        self.process.wait()
+        self.__enter__()
+
     def bridge(self, node, *options):
         return Service(self.lab, "-n", addresses(node), "mqtt", "--broker", self.address, *options)
 
@@ -44,8 +49,8 @@ class Broker:
         subprocess.run(["mosquitto_pub", "-h", self.host, "-p", self.port, "-q", "1", "-t", topic, *(["-s"] if payload else ["-n"]), *more],
                        input=payload, check=True, timeout=PATIENCE)  # fmt: skip
 
-    def publish_all(self, messages, retain=False):
-        """Publishes pairs of a topic and a payload with QoS 1 at full speed, which mosquitto_pub can do for only one topic."""
+    def publish_all(self, messages, retain=False, qos=1):
+        """Publishes pairs of a topic and a payload at full speed, which mosquitto_pub can do for only one topic."""
 
         def packet(kind, body):
             size, header = len(body), [kind]
@@ -58,9 +63,10 @@ class Broker:
             answers.read(4)
             for begin in range(0, len(messages), 500):
                 part = messages[begin:begin + 500]
-                link.sendall(b"".join(packet(0x32 + retain, bytes([0, len(topic)]) + topic.encode() + b"\0\1" + payload)
-                                      for topic, payload in part))  # fmt: skip
-                check_equal(answers.read(4 * len(part)), b"\x40\2\0\1" * len(part), "acknowledgements")
+                link.sendall(b"".join(packet(0x30 + 2 * qos + retain, bytes([0, len(topic)]) + topic.encode() + b"\0\1" * qos + payload)
+                                      for topic, payload in part) + packet(0xC0, b""))  # fmt: skip
+                expected = b"\x40\2\0\1" * len(part) * qos + b"\xd0\0"  # the last one answers the ping
+                check_equal(answers.read(len(expected)), expected, "acknowledgements")
 
     def subscribe(self, *options):
         done = subprocess.run(["mosquitto_sub", "-h", self.host, "-p", self.port, "-V", "5", *options],
@@ -76,6 +82,17 @@ class Broker:
 
     def await_retained(self, expected):
         eventually(lambda: self.retained() == expected, f"the broker retains {expected}")
+
+
+def expiring(seconds):
+    return "-V", "5", "-D", "publish", "message-expiry-interval", str(seconds)
+
+
+def await_stored(broker, node):
+    """Waits until the bridge has stored the earlier messages."""
+    mark = b"%d" % time.monotonic_ns()
+    broker.publish("sensors/mark", mark)
+    eventually(lambda: ask(node, "GET", "in:sensors/mark") == mark, "the messages are stored")
 
 
 def alerts(node):
@@ -216,6 +233,7 @@ def scenario_odd_and_many_keys(lab):
             broker.await_retained({})
             await_figure(node, "failing_keys", "out", lambda count: count == 0)
             check("trying again" not in bridge.notes(), "the bridge has lost its connection")
+            check("does not list" not in bridge.notes(), "the bridge takes a complete list for a cut one")
 
 
 def scenario_no_loops(lab):
@@ -236,6 +254,34 @@ def scenario_no_loops(lab):
             before = ask(node, "SESSION")
             time.sleep(1)
             check_equal((ask(node, "SESSION"), ask(node, "KEYS", "in:*")), (before, []), "writes and keys")
+            second.kill()
+            run_all(node, "SET out:prices/tea 4")
+            broker.await_retained({"prices/tea": "4", "prices/offer": "2"})
+            first.kill()
+            run_all(node, "SET out:prices/tea 5")
+            second.start()
+            second.await_note("subscribed", 2)
+            check_equal(ask(node, "GET", "out:prices/tea"), b"5", "a write after the queued echo")
+            check_contains(second.notes(), "has published them from the same keys", "the warning")
+
+
+def scenario_a_loop_between_clusters_ends(lab):
+    """two clusters that store and publish each other's keys stop writing"""
+    nodes = lab.node("a"), lab.node("b")
+    with Broker(lab) as broker, contextlib.ExitStack() as bridges:
+        bridges.enter_context(broker.bridge(nodes[0], "--publish", "a/b/", "--topic-prefix", "b/"))
+        bridges.enter_context(broker.bridge(nodes[1], "--publish", "a/b/", "--topic-prefix", "a/b/"))
+        for node, options in zip(nodes, [("--keys", "a/b/#"), ("--keys", "b/#", "--key-prefix", "a/")]):
+            bridges.enter_context(broker.bridge(node, *options)).await_note("subscribed")
+        run_all(nodes[0], "SET a/b/tea 3", "SET a/b/offer 2 EX 100")
+        eventually(lambda: ask(nodes[1], "MGET", "a/b/tea", "a/b/offer") == [b"3", b"2"], "the keys are copied")
+
+        def is_quiet():
+            before = [ask(node, "SESSION") for node in nodes]
+            time.sleep(0.7)
+            return before == [ask(node, "SESSION") for node in nodes]
+
+        eventually(is_quiet, "the writes end")
 
 
 def scenario_tls_and_a_password(lab):
@@ -314,6 +360,119 @@ def scenario_retained_messages_after_a_restart(lab):
             found = {name: ask(node, "GET", f"in:sensors/{name}") for name in (*names, "upgraded")}
             check_equal(found, dict.fromkeys(found, b"newer") | {"missed": b"new", "again": b"old", "refused": b"old"}, "keys")
             check_equal(alerts(node), [b"1", b"2"], "alerts")
+            check("unknown number" not in bridge.notes(), "the bridge takes a complete list for a cut one")
+            check_contains(bridge.notes(), "the retained message of sensors/queued is not stored", "the warning")
+
+
+def scenario_seen_retained_messages_change_nothing(lab):
+    """a replay neither gives its TTL to a later write, nor replaces one after the digests were evicted"""
+    node = lab.node("a")
+    with Broker(lab) as broker, broker.bridge(node, *INBOUND) as bridge:
+        bridge.await_note("subscribed")
+        for name in "written", "renewed":
+            broker.publish(f"sensors/{name}", b"on", "-r", *expiring(1000))
+        await_stored(broker, node)
+        await_stored(broker, node)  # and acknowledged
+        bridge.kill()
+        run_all(node, "SET in:sensors/written on")
+        broker.publish("sensors/renewed", b"on", "-r", "-q", "0", *expiring(5000))
+        bridge.start()
+        bridge.await_note("subscribed", 2)
+        check_equal(ask(node, "TTL", "in:sensors/written"), -1, "the TTL of the later write")
+        check(ask(node, "TTL", "in:sensors/renewed") > 4000, "the message that was published again has its old TTL")
+        bridge.kill()
+        run_all(node, "SET in:sensors/written off", f"DEL starling.mqtt:retained:{broker.address}")
+        bridge.start()
+        bridge.await_note("subscribed", 3)
+        check_equal(ask(node, "GET", "in:sensors/written"), b"off", "the later write")
+        check_contains(bridge.notes(), "was evicted or deleted", "the warning")
+
+
+def scenario_messages_write_only_strings(lab):
+    """no message changes a key of another type, and one with the value of its key still wins against older writes"""
+    node, member = lab.cluster("a", "b", flags=["--allow-faults"])
+    with Broker(lab) as broker, broker.bridge(node, *INBOUND) as bridge:
+        bridge.await_note("subscribed")
+        run_all(node, "RPUSH in:sensors/list 1", "SET in:sensors/door closed")
+        node.wait_converged()
+        node.ok("partition")
+        run_all(member, "SET in:sensors/door open")
+        broker.publish("sensors/list", b"")
+        broker.publish("sensors/list", b"1", *expiring(100))
+        broker.publish("sensors/door", b"closed")
+        await_stored(broker, node)
+        node.ok("heal")
+        node.wait_converged()
+        check_equal((ask(node, "LLEN", "in:sensors/list"), ask(member, "GET", "in:sensors/door")), (1, b"closed"), "keys")
+        check_equal(bridge.notes().count("a message of sensors/list is dropped"), 2, "warnings")
+
+
+def scenario_queued_messages_keep_their_expiry(lab):
+    """a message that leaves the queue in its last second does not become a key without a TTL"""
+    node = lab.node("a")
+    with Broker(lab) as broker, broker.bridge(node, *INBOUND) as bridge:
+        bridge.await_note("subscribed")
+        bridge.kill()
+        broker.publish("sensors/lasting", b"1")
+        for seconds in range(1, 8):
+            broker.publish(f"sensors/ttl/{seconds}", b"1", *expiring(seconds))
+        time.sleep(1)
+        bridge.start()
+        await_stored(broker, node)
+        check_equal([seconds for seconds in range(1, 8) if ask(node, "TTL", f"in:sensors/ttl/{seconds}") == -1], [], "keys without a TTL")
+        check_equal(ask(node, "TTL", "in:sensors/lasting"), -1, "the TTL of a message without expiry")
+
+
+def scenario_lists_that_overflow_the_broker(lab):
+    """both directions warn and go on if Mosquitto drops retained messages, and the answers behind them"""
+    node = lab.node("a")
+    run_all(node, *(("SET", f"out:{number}", "v" * 20_000) for number in range(1500)))
+    with Broker(lab, "allow_anonymous true", "max_queued_messages 50") as broker:
+        for prefix in "sensors", "prices":
+            broker.publish_all([(f"{prefix}/{number}", bytes(20_000)) for number in range(1500)], retain=True, qos=0)
+        with broker.bridge(node, "--keys", "sensors/#,other/#", "--key-prefix", "in:", *OUTBOUND) as bridge:
+            bridge.await_note("subscribed")
+            is_complete = len(ask(node, "KEYS", "in:sensors/*")) == 1500
+            check(is_complete or "unknown number of retained messages" in bridge.notes(), "the loss is silent")
+            broker.publish("other/a", b"1")
+            eventually(lambda: ask(node, "EXISTS", "in:other/a"), "the second filter works")
+            run_all(node, "SET out:new 1")
+            eventually(lambda: broker.subscribe("-t", "prices/new", "-C", "1", "-W", "1") == ["1"], "a new key is published")
+            check("trying again" not in bridge.notes(), "the bridge has lost its connection")
+
+
+def scenario_a_broker_restart_is_reported(lab):
+    """a bridge warns that a restart of Mosquitto has ended its shared subscription, and renews that"""
+    node = lab.node("a")
+    with Broker(lab, "allow_anonymous true", "persistence true", f"persistence_location {lab.path}/") as broker:
+        with broker.bridge(node, "--streams", "$share/g/alerts/#", "--key-prefix", "in:") as bridge:
+            bridge.await_note("subscribed")
+            bridge.restart()
+            bridge.await_note("subscribed", 2)
+            check("has restarted" not in bridge.notes(), "the bridge warns without a restart of the broker")
+            broker.restart()
+            bridge.await_note("forgets shared subscriptions")
+            bridge.await_note("subscribed", 3)
+            send_alerts(broker, [b"1"])
+            await_alerts(node, [b"1"])
+            broker.file.write_text(broker.file.read_text().replace("anonymous true", "anonymous false"))
+            broker.restart()
+            check_equal(bridge.exit_code(), 7, "the exit code")
+            check_contains(node.kvctl("doctor").stdout, "refuses the connection", "the last report")
+
+
+def scenario_a_restored_copy_has_its_own_session(lab):
+    """the bridge of a cluster that was restored from a backup takes no messages from the bridge of the original"""
+    node, copy = lab.node("a"), lab.node("b")
+    with Broker(lab) as broker:
+        with broker.bridge(node, *INBOUND) as bridge:
+            client_id = client_id_of(bridge)
+        node.ok("backup", lab.path / "backup")
+        copy.ok("restore", lab.path / "backup")
+        with broker.bridge(copy, *INBOUND) as bridge:
+            check(client_id_of(bridge) != client_id, "the copy has the session of the original")
+        with Service(lab, "-n", addresses(node, node), "mqtt", "--broker", broker.address, *INBOUND) as bridge:
+            check_equal(client_id_of(bridge), client_id, "the client ID of the original with other endpoints")
 
 
 def scenario_default_client_ids(lab):
@@ -359,7 +518,7 @@ def scenario_expiry(lab):
         run_all(node, "EXPIRE out:tea 2", "EXPIRE out:list 2", "HEXPIRE out:hash 2 FIELDS 1 x")
         promptly(lambda: broker.retained() == {"prices/kept": "2", "prices/hash": '{"y":"2"}'}, "the expired values are gone", 6)
         for seconds in 100, 500, None:
-            broker.publish("sensors/t", b"1", *(["-V", "5", "-D", "publish", "message-expiry-interval", str(seconds)] if seconds else []))
+            broker.publish("sensors/t", b"1", *(expiring(seconds) if seconds else []))
             eventually(lambda: ask(node, "TTL", "in:sensors/t") in (range(seconds - 50, seconds + 1) if seconds else [-1]), "the TTL")
 
 
@@ -426,7 +585,7 @@ def scenario_large_messages(lab):
 def scenario_few_permissions(lab):
     """a bridge whose users may use only its topics and keys works, and says what it cannot do"""
     node, rules = lab.node("a"), lab.path / "acl"
-    rules.write_text("topic readwrite sensors/#\ntopic readwrite alerts/#\n")
+    rules.write_text("topic readwrite sensors/#\ntopic readwrite alerts/#\ntopic write prices/#\n")
     (lab.path / "password").write_text("secret")
     run_all(node, "ACL SETUSER bridge on >secret ~in:* +set +del +xadd")
     with Broker(lab, "allow_anonymous true", f"acl_file {rules}") as broker:
@@ -440,6 +599,9 @@ def scenario_few_permissions(lab):
             bridge.start()
             await_alerts(node, numbered(0, 3))
             check_equal(ask(node, "GET", "in:sensors/old"), b"1", "the retained message")
+        run_all(node, "SET out:tea 1")
+        with broker.bridge(node, *OUTBOUND) as bridge:
+            bridge.await_note("Let it read prices/#")
 
 
 def scenario_shards(lab):

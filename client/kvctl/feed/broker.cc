@@ -20,7 +20,11 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::chrono::seconds broker_keep_alive{30};
-constexpr const char* expiry_property = "starling-expires-at";  // docs/operate/mqtt.md
+constexpr std::chrono::seconds answer_interval{1};
+constexpr const char* barrier_filter = "starling.mqtt:barrier";
+// User properties (docs/operate/mqtt.md).
+constexpr const char* expiry_property = "starling-expires-at";
+constexpr const char* publisher_property = "starling-from";
 
 const char* or_null(const std::string& text) { return text.empty() ? nullptr : text.c_str(); }
 
@@ -56,19 +60,29 @@ bool is_available(const mosquitto_property* properties, int feature) {
   return available != 0;
 }
 
-MessageExpiry message_expiry_in(const mosquitto_property* properties) {
-  MessageExpiry expiry;
-  mosquitto_property_read_int32(properties, MQTT_PROP_MESSAGE_EXPIRY_INTERVAL, &expiry.seconds,
-                                false);
-  char* name = nullptr;
-  char* value = nullptr;
-  mosquitto_property_read_string_pair(properties, MQTT_PROP_USER_PROPERTY, &name, &value, false);
-  if (name != nullptr && value != nullptr && std::string_view(name) == expiry_property) {
-    expiry.unix_ms = parse_count(value).value_or(0);
+void read_message_properties(const mosquitto_property* properties, Broker::Received& message) {
+  mosquitto_property_read_varint(properties, MQTT_PROP_SUBSCRIPTION_IDENTIFIER,
+                                 &message.subscription, false);
+  const bool has_interval =
+      mosquitto_property_read_int32(properties, MQTT_PROP_MESSAGE_EXPIRY_INTERVAL,
+                                    &message.expiry.seconds, false) != nullptr;
+  for (bool skips_first = false; properties != nullptr; skips_first = true) {
+    char* name = nullptr;
+    char* value = nullptr;
+    properties = mosquitto_property_read_string_pair(properties, MQTT_PROP_USER_PROPERTY, &name,
+                                                     &value, skips_first);
+    if (name != nullptr && value != nullptr && std::string_view(name) == expiry_property) {
+      message.expiry.unix_ms = parse_count(value).value_or(0);
+    } else if (name != nullptr && value != nullptr &&
+               std::string_view(name) == publisher_property) {
+      message.publisher = value;
+    }
+    std::free(name);   // NOLINT(cppcoreguidelines-no-malloc): the library has allocated it
+    std::free(value);  // NOLINT(cppcoreguidelines-no-malloc)
   }
-  std::free(name);   // NOLINT(cppcoreguidelines-no-malloc): the library has allocated it
-  std::free(value);  // NOLINT(cppcoreguidelines-no-malloc)
-  return expiry;
+  if (has_interval || message.expiry.unix_ms != 0) {  // in its last second the interval is 0
+    message.expiry.seconds = std::max(message.expiry.seconds, 1U);
+  }
 }
 
 }  // namespace
@@ -113,6 +127,7 @@ void Broker::requested(int code, int id, Request request) {
   check(code);
   if (request.answer != Answer::ignored) {
     last_progress_ = std::chrono::steady_clock::now();
+    answers_due_ = last_progress_ + answer_interval;
     awaited_[id] = std::move(request);
   }
 }
@@ -127,6 +142,29 @@ void Broker::answered(int id, int reason, std::string_view request) {
               reason != MQTT_RC_SERVER_UNAVAILABLE && reason != MQTT_RC_SERVER_BUSY &&
                   reason != MQTT_RC_QUOTA_EXCEEDED};
   }
+}
+
+// Mosquitto drops even answers while max_queued_messages packets wait for the socket. It answers in
+// order, so the answer to a later barrier also ends the wait.
+void Broker::check_overdue_answers() {
+  const auto now = std::chrono::steady_clock::now();
+  if (now < answers_due_) {
+    return;
+  }
+  answers_due_ = now + answer_interval;
+  int barrier = 0;
+  for (auto& [id, request] : awaited_) {
+    if (request.is_about_filter) {
+      check(barrier == 0 ? mosquitto_unsubscribe(client_, &barrier, barrier_filter)
+                         : MOSQ_ERR_SUCCESS);
+      request.later_barriers.insert(barrier);
+    }
+  }
+}
+
+void Broker::unsubscribed(int id) {
+  answered(id, MQTT_RC_SUCCESS, {});
+  std::erase_if(awaited_, [&](auto& each) { return each.second.later_barriers.contains(id); });
 }
 
 void Broker::published(int id, int reason) {
@@ -153,7 +191,7 @@ void Broker::set_callbacks() {
         static_cast<Broker*>(self)->answered(id, *qos, "a subscription to");
       });
   mosquitto_unsubscribe_callback_set(client_, [](mosquitto*, void* self, int id) {
-    static_cast<Broker*>(self)->answered(id, MQTT_RC_SUCCESS, {});
+    static_cast<Broker*>(self)->unsubscribed(id);
   });
   mosquitto_publish_v5_callback_set(
       client_, [](mosquitto*, void* self, int id, int reason, const mosquitto_property*) {
@@ -167,10 +205,8 @@ void Broker::set_callbacks() {
                          .payload = {static_cast<const char*>(got->payload),
                                      static_cast<std::size_t>(got->payloadlen)},
                          .is_retained = got->retain,
-                         .packet_id = static_cast<std::uint16_t>(got->mid),
-                         .expiry = message_expiry_in(properties)};
-        mosquitto_property_read_varint(properties, MQTT_PROP_SUBSCRIPTION_IDENTIFIER,
-                                       &message.subscription, false);
+                         .packet_id = static_cast<std::uint16_t>(got->mid)};
+        read_message_properties(properties, message);
         ++broker.messages_;
         broker.received_bytes_ += message.topic.size() + message.payload.size();
         broker.receiver_(message);
@@ -217,27 +253,32 @@ void Broker::subscribe(const Subscription& subscription) {
                 : subscription.retained == Retained::if_new ? MQTT_SUB_OPT_SEND_RETAIN_NEW
                                                             : MQTT_SUB_OPT_SEND_RETAIN_NEVER;
   options += subscription.keeps_retain_flag ? MQTT_SUB_OPT_RETAIN_AS_PUBLISHED : 0;
-  options += subscription.skips_own_messages ? MQTT_SUB_OPT_NO_LOCAL : 0;
   mosquitto_property* properties = nullptr;
   if (subscription.identifier != 0 && greeting_.can_identify) {
     mosquitto_property_add_varint(&properties, MQTT_PROP_SUBSCRIPTION_IDENTIFIER,
                                   subscription.identifier);
   }
   int id = 0;
-  const int code = mosquitto_subscribe_v5(client_, &id, subscription.filter.c_str(),
-                                          subscription.qos, options, properties);
+  std::string filter = subscription.filter;
+  std::string end_topic = subscription.end_topic;
+  const std::array<char*, 2> filters{filter.data(), end_topic.data()};
+  const int code =
+      mosquitto_subscribe_multiple(client_, &id, end_topic.empty() ? 1 : 2, filters.data(),
+                                   subscription.qos, options, properties);
   mosquitto_property_free_all(&properties);
-  requested(code, id, {subscription.filter, subscription.answer});
+  requested(code, id, {subscription.filter, subscription.answer, true});
 }
 
 void Broker::unsubscribe(const std::string& filter, Answer answer) {
   int id = 0;
   const int code = mosquitto_unsubscribe(client_, &id, filter.c_str());
-  requested(code, id, {filter, answer});
+  requested(code, id, {filter, answer, true});
 }
 
+void Broker::request_barrier() { unsubscribe(barrier_filter); }
+
 void Broker::publish_retained(const std::string& topic, std::string_view payload,
-                              MessageExpiry expiry) {
+                              MessageExpiry expiry, const std::string& publisher) {
   constexpr std::ptrdiff_t max_levels = 200;  // Mosquitto closes the connection beyond it
   if (!greeting_.can_retain) {
     error_ = {"the broker keeps no retained messages", true};
@@ -249,6 +290,8 @@ void Broker::publish_retained(const std::string& topic, std::string_view payload
     mosquitto_property_add_string_pair(&properties, MQTT_PROP_USER_PROPERTY, expiry_property,
                                        std::to_string(expiry.unix_ms).c_str());
   }
+  mosquitto_property_add_string_pair(&properties, MQTT_PROP_USER_PROPERTY, publisher_property,
+                                     publisher.c_str());
   int id = 0;
   const int code =
       std::ranges::count(topic, '/') >= max_levels ? MOSQ_ERR_INVAL
@@ -281,6 +324,7 @@ bool Broker::is_closed_within(std::chrono::milliseconds timeout) const {
 BrokerResult Broker::send() {
   if (!error_) {
     check(mosquitto_loop_misc(client_));
+    check_overdue_answers();
   }
   // The rest must not wait for the next call, which may follow messages that are not stored yet.
   while (!error_) {

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -63,6 +64,7 @@ class Broker {
     std::uint16_t packet_id = 0;     // 0 for QoS 0
     std::uint32_t subscription = 0;  // Subscription::identifier
     MessageExpiry expiry{};
+    std::string publisher{};  // of publish_retained; empty: no bridge has sent the message
   };
   using Receiver = std::function<void(const Received&)>;
 
@@ -89,8 +91,10 @@ class Broker {
     int qos = 1;
     std::uint32_t identifier = 0;    // 1 to 2^28 - 1; 0: none
     bool keeps_retain_flag = false;  // "Retain As Published"
-    bool skips_own_messages = false;
     Answer answer = Answer::required;
+    // Is subscribed in the same packet. Its retained message follows those of `filter`, unless
+    // Mosquitto cuts that list because its queue is full.
+    std::string end_topic{};
   };
 
   explicit Broker(Receiver receiver);
@@ -101,11 +105,14 @@ class Broker {
   [[nodiscard]] BrokerResult connect(const BrokerSettings& settings, const Session& session);
   [[nodiscard]] const Greeting& greeting() const { return greeting_; }
 
-  // These three only queue a request; `send` and `receive` report their errors.
+  // These four only queue a request; `send` and `receive` report their errors.
   void subscribe(const Subscription& subscription);
   void unsubscribe(const std::string& filter, Answer answer = Answer::optional);
+  // A request without effect. Its answer follows the messages that earlier requests have brought.
+  void request_barrier();
   // With QoS 1. An empty payload removes the retained message.
-  void publish_retained(const std::string& topic, std::string_view payload, MessageExpiry expiry);
+  void publish_retained(const std::string& topic, std::string_view payload, MessageExpiry expiry,
+                        const std::string& publisher);
   // The topic and the reason of each message that the broker can never take, since the last call.
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> take_dropped() {
     return std::exchange(dropped_, {});
@@ -134,9 +141,13 @@ class Broker {
   struct Request {
     std::string topic;  // or filter
     Answer answer = Answer::required;
+    bool is_about_filter = false;
+    std::set<int> later_barriers{};  // the answer to one of these ends the wait
   };
 
   void set_callbacks();
+  void check_overdue_answers();
+  void unsubscribed(int id);
   void check(int code);
   [[nodiscard]] BrokerResult state() const;
   [[nodiscard]] bool is_ready(short events, std::chrono::milliseconds timeout) const;
@@ -149,6 +160,7 @@ class Broker {
   Greeting greeting_;
   std::map<int, Request> awaited_;  // by packet ID; 0 is the connection
   std::chrono::steady_clock::time_point last_progress_;
+  std::chrono::steady_clock::time_point answers_due_;
   std::uint64_t answers_ = 0;
   std::uint64_t messages_ = 0;
   std::uint64_t sent_bytes_ = 0;

@@ -12,6 +12,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/mqtt_bridge.h"
+#include "client/kvctl/feed/mqtt_loops.h"
 #include "client/kvctl/feed/mqtt_session.h"
 #include "client/kvctl/os/random_id.h"
 #include "common/try.h"
@@ -68,7 +69,7 @@ MessageExpiry message_expiry_of(std::int64_t ttl_ms, std::int64_t unix_ms) {
              : MessageExpiry{static_cast<std::uint32_t>(seconds), unix_ms};
 }
 
-// Keeps no state: each connection publishes all keys. The retained messages that the broker has
+// Reads no state: each connection publishes all keys. The retained messages that the broker has
 // name the keys that may be gone since. It holds one page of the feed and one whole key at a time.
 class ChangePublisher {
  public:
@@ -82,6 +83,7 @@ class ChangePublisher {
     while (state) {
       const auto asked_at = Clock::now();
       auto done = has_work() ? Result<void>() : take_changes();
+      done = done ? record_publisher() : done;
       done = done ? check_listed_keys() : done;
       done = done ? publish_strings() : done;
       done = done ? publish_unread_keys() : done;
@@ -92,8 +94,8 @@ class ChangePublisher {
         strings_.clear();
         unread_.clear();
       }
-      list_retained();
       state = flush();
+      state = state ? remove_stale_messages() : state;
       if (state) {
         report(done.has_value(), asked_at);
       }
@@ -103,6 +105,12 @@ class ChangePublisher {
 
  private:
   using Clock = std::chrono::steady_clock;
+
+  struct RetainedList {
+    std::string end_topic{};  // a complete list has its message twice; empty: none
+    std::size_t end_copies = 0;
+    std::size_t messages = 0;
+  };
 
   [[nodiscard]] Watch new_watch() const {
     return Client(plan_.node).watch({.prefix = plan_.published_prefix, .db = plan_.db});
@@ -141,21 +149,52 @@ class ChangePublisher {
 
   void note_retained(const Broker::Received& message) {
     if (message.is_retained && message.topic.starts_with(plan_.topic_prefix)) {
+      ++list_.messages;
+      list_.end_copies += message.topic == list_.end_topic ? 1 : 0;
       if (std::string key = key_of(message.topic); topic_of(key) == message.topic) {
         listed_.insert(std::move(key));
       }
     }
   }
 
-  // A broker may cut a long list, so it is asked until it names no key that is gone.
-  void list_retained() {
-    if (lists_retained_ || (has_removed_ && !has_listed_keys_)) {
-      lists_retained_ = has_removed_ = false;
-      broker_.subscribe({.filter = plan_.topic_prefix + "#",
-                         .retained = Broker::Retained::always,
-                         .qos = 0,
-                         .skips_own_messages = true});
+  // Notes the keys of retained messages. Nothing is published meanwhile, because a long list makes
+  // Mosquitto drop acknowledgements.
+  [[nodiscard]] BrokerResult list_retained(const std::string& end_topic) {
+    constexpr std::size_t keys_per_check = 1000;
+    const std::string filter = plan_.topic_prefix + "#";
+    list_ = {.end_topic = end_topic};
+    broker_.subscribe(
+        {.filter = filter, .retained = Broker::Retained::always, .qos = 0, .end_topic = end_topic});
+    if (!end_topic.empty()) {
+      broker_.unsubscribe(end_topic);
     }
+    broker_.unsubscribe(filter);
+    for (bool has_node = true; broker_.awaits_answer();) {
+      TRY(broker_.send());
+      TRY(broker_.receive(200ms));
+      has_node = has_node && (listed_.size() < keys_per_check || check_listed_keys().has_value());
+    }
+    return {};
+  }
+
+  // A broker may cut a long list, so it is asked until it names no key that is gone. One list of
+  // each connection is checked with a message that has just been published.
+  [[nodiscard]] BrokerResult remove_stale_messages() {
+    const std::string end_topic = has_checked_list_ ? "" : lasting_topic_;
+    if (lists_retained_ || !end_topic.empty() || (has_removed_ && strings_.empty())) {
+      lists_retained_ = has_removed_ = false;
+      TRY(list_retained(end_topic));
+    }
+    has_checked_list_ = has_checked_list_ || !end_topic.empty();
+    if (!end_topic.empty() && list_.end_copies < 2) {
+      // Mosquitto accepts a subscription without the permission to read, and then sends nothing.
+      status_.note(fmt::format(
+          "the broker does not list all retained messages, so keys that were deleted while the "
+          "bridge was away may stay retained. {}",
+          list_.messages == 0 ? fmt::format("Let it read {}#", plan_.topic_prefix)
+                              : "Raise max_queued_messages above their number"));
+    }
+    return {};
   }
 
   // ---------------------------------------------------------------- the node
@@ -171,7 +210,7 @@ class ChangePublisher {
       using enum KeyChange::Kind;
       const std::string key = change.key;
       if (change.kind == reset) {
-        lists_retained_ = true;
+        lists_retained_ = needs_record_ = true;
         status_.forget_failing_keys();
       } else if (change.kind != synced && !key.starts_with(bridge_state_prefix)) {
         forget_field_end(key);
@@ -187,12 +226,20 @@ class ChangePublisher {
     return {};
   }
 
+  // A user that may only read goes on without the record.
+  [[nodiscard]] Result<void> record_publisher() {
+    if (needs_record_) {
+      TRY(watch_.run({publisher_record(name_, plan_, status_)}));
+      needs_record_ = false;
+    }
+    return {};
+  }
+
   [[nodiscard]] Result<void> check_listed_keys() {
     std::vector<RedisCommand> reads;
     for (const std::string& key : listed_) {
       reads.push_back({"EXISTS", key});
     }
-    has_listed_keys_ = !reads.empty();
     const auto replies = watch_.run(reads);
     for (std::size_t i = 0; replies && i < reads.size(); ++i) {
       if (!(*replies)[i]) {
@@ -315,12 +362,19 @@ class ChangePublisher {
   void publish(const std::string& key, std::string_view payload, MessageExpiry expiry) {
     status_.key_works(key);
     queued_bytes_ += payload.size();
-    broker_.publish_retained(topic_of(key), payload, payload.empty() ? MessageExpiry() : expiry);
+    const std::string topic = topic_of(key);
+    broker_.publish_retained(topic, payload, payload.empty() ? MessageExpiry() : expiry, name_);
+    if (!payload.empty() && (expiry.seconds == 0 || expiry.seconds > 10)) {
+      lasting_topic_ = topic;
+    } else if (topic == lasting_topic_) {
+      lasting_topic_.clear();
+    }
   }
 
   // An older value must not stay retained.
   void reject(const std::string& key, const std::string& reason) {
-    broker_.publish_retained(topic_of(key), {}, {});
+    broker_.publish_retained(topic_of(key), {}, {}, name_);
+    lasting_topic_.clear();
     status_.key_failed(key, reason, true);
     status_.note(fmt::format("{} is not published: {}", escaped_key(topic_of(key)), reason));
   }
@@ -342,11 +396,17 @@ class ChangePublisher {
 
   const BridgePlan& plan_;
   BridgeStatus& status_;
+  const std::string name_ =
+      derived_client_id(plan_, fmt::format("out {} {} {}", plan_.published_prefix,
+                                           plan_.topic_prefix, plan_.broker.address()));
   Watch watch_ = new_watch();
   Broker broker_{[this](const Broker::Received& message) { note_retained(message); }};
   bool lists_retained_ = false;
-  bool has_listed_keys_ = false;  // in this round
-  bool has_removed_ = false;      // a message of the last list
+  bool needs_record_ = false;
+  bool has_checked_list_ = false;
+  std::string lasting_topic_;  // the latest one whose message stays retained for a while
+  RetainedList list_;
+  bool has_removed_ = false;  // a message of the last list
   bool has_warned_of_ttls_ = false;
   std::size_t queued_bytes_ = 0;
   std::set<std::string> listed_;               // keys that may be gone
@@ -361,9 +421,7 @@ class ChangePublisher {
 void publish_changes(const Globals& globals, const BridgePlan& plan) {
   const bool has_id = !plan.client_id.empty();
   BridgeStatus status(globals, plan);
-  status.begin_report("out", has_id ? plan.client_id
-                                    : derived_client_id(plan, "out " + plan.published_prefix + " " +
-                                                                  plan.topic_prefix));
+  status.begin_report("out", has_id ? plan.client_id : plan.topic_prefix);
   // This direction has no session that a later run must find.
   const std::string client_id =
       (has_id ? plan.client_id : derived_client_id(plan, random_hex_id())) + "-out";

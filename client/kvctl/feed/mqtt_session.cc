@@ -17,6 +17,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/feed/mqtt_cluster.h"
 #include "crdt/origin_stream.h"
 #include "wire/text/hex.h"
 
@@ -58,11 +59,12 @@ std::optional<SessionRecord> parse_session_record(const std::string& text) {
                          .client_id = json.at("client_id"),
                          .is_default_id = json.at("is_default_id"),
                          .host = json.at("host"),
+                         .nodes = json.at("nodes"),
+                         .cluster = json.at("cluster"),
                          .key_prefix = json.at("key_prefix"),
                          .filters = {json.at("keys"), json.at("streams")},
                          .flagged_filters = json.at("flagged_filters"),
                          .exists = json.at("exists"),
-                         .has_digests = json.at("has_digests"),
                          .checks_former = json.at("checks_former"),
                          .is_mosquitto = json.at("is_mosquitto")};
   } catch (const nlohmann::json::exception&) {
@@ -176,14 +178,26 @@ SessionRecord claim_session(const BridgePlan& plan, MessageStore& store, BridgeS
                              .client_id = plan.client_id,
                              .is_default_id = plan.client_id.empty(),
                              .host = bridge_host(),
+                             .nodes = fmt::to_string(fmt::join(plan.node.endpoints, ",")),
+                             .cluster = cluster_mark(plan, status),
                              .key_prefix = plan.key_prefix,
                              .filters = plan.filters,
                              .checks_former = plan.client_id.empty()};
   for (std::string holder;;) {
-    const std::vector<SessionRecord> records = load_session_records(plan, store);
+    std::vector<SessionRecord> records = load_session_records(plan, store);
+    // A backup has the records of its cluster, whose bridges may still run. A cluster that was
+    // restored in the place of that one continues its sessions.
+    for (SessionRecord& record : records) {
+      record.is_default_id =
+          record.is_default_id &&
+          (!wanted.is_default_id || (record.host == wanted.host && record.nodes == wanted.nodes) ||
+           !is_of_other_cluster(record.cluster, plan, status));
+    }
     auto claimed = try_claim_session(plan, records, wanted);
     if (claimed) {
       claimed->host = wanted.host;
+      claimed->nodes = wanted.nodes;
+      claimed->cluster = wanted.cluster;
       claimed->key_prefix = wanted.key_prefix;
       warn_of_other_sessions(records, *claimed, plan, status);
       return *claimed;
@@ -202,12 +216,13 @@ void save_session(const SessionRecord& record, MessageStore& store) {
                             {"client_id", record.client_id},
                             {"is_default_id", record.is_default_id},
                             {"host", record.host},
+                            {"nodes", record.nodes},
+                            {"cluster", record.cluster},
                             {"key_prefix", record.key_prefix},
                             {"keys", record.filters.keys},
                             {"streams", record.filters.streams},
                             {"flagged_filters", record.flagged_filters},
                             {"exists", record.exists},
-                            {"has_digests", record.has_digests},
                             {"checks_former", record.checks_former},
                             {"is_mosquitto", record.is_mosquitto}};
   store.run_on_state(

@@ -23,12 +23,13 @@ struct SessionRecord {
   std::string client_id;
   bool is_default_id = false;
   std::string host{};
+  std::string nodes{};    // the endpoints of -n
+  std::string cluster{};  // see cluster_mark
   std::string key_prefix{};
   TopicFilters filters{};  // all that the session may have
   // The filters that are known to have "Retain As Published".
   std::vector<std::string> flagged_filters{};
   bool exists = false;         // the broker has had the session
-  bool has_digests = true;     // see MessageStore::expect_replays
   bool checks_former = false;  // the session of former_default_client_id may have messages for it
   bool is_mosquitto = false;
   friend bool operator==(const SessionRecord&, const SessionRecord&) = default;

@@ -19,9 +19,10 @@ constexpr int short_connections_of_takeover = 3;
 
 }  // namespace
 
-void BridgeStatus::begin_report(const std::string& direction, const std::string& client_id) {
-  client_id_ = client_id;
-  report_.emplace(plan_.node, plan_.db, ServiceReport::Name{"mqtt", direction, client_id},
+void BridgeStatus::begin_report(const std::string& direction, const std::string& name) {
+  name_ = name;
+  report_.emplace(plan_.node, plan_.db,
+                  ServiceReport::Name{"mqtt", direction, name + "@" + plan_.broker.address()},
                   globals_);
 }
 
@@ -31,16 +32,23 @@ void BridgeStatus::note(const std::string& sentence) const {
 
 // ---------------------------------------------------------------- outages
 
+void BridgeStatus::stop(const Failure& failure) {
+  if (report_) {
+    report_->set_problem(failure.what + "; " + failure.advice);
+    report_.reset();  // sends the last report
+  }
+  exit_with(globals_, failure);
+}
+
 void BridgeStatus::report_problem() {
   if (report_) {
-    report_->set_problem(node_problem_.empty() ? broker_problem_ : node_problem_);
+    report_->set_problem(node_problem_.empty() ? broker_problem_ : "the node: " + node_problem_);
   }
 }
 
 void BridgeStatus::node_failed(const Error& error) {
   if (!may_pass(error)) {
-    exit_with(globals_,
-              describe(error, "mqtt", fmt::format("{}", fmt::join(globals_.nodes, ", "))));
+    stop(describe(error, "mqtt", fmt::format("{}", fmt::join(globals_.nodes, ", "))));
   }
   node_problem_ = error.message;
   report_problem();
@@ -56,13 +64,13 @@ void BridgeStatus::node_works() {
 
 void BridgeStatus::broker_failed(const BrokerError& error) {
   if (error.is_refusal) {
-    exit_with(globals_, {.exit = exit_refused,
-                         .code = "refused",
-                         .what = "mqtt: " + error.message,
-                         .where = plan_.broker.address(),
-                         .cause = {},
-                         .advice = "check the settings of the broker, --client-id, and "
-                                   "--broker-user with its permissions"});
+    stop({.exit = exit_refused,
+          .code = "refused",
+          .what = "mqtt: " + error.message,
+          .where = plan_.broker.address(),
+          .cause = {},
+          .advice = "check the settings of the broker, --client-id, and "
+                    "--broker-user with its permissions"});
   }
   const auto since = std::exchange(connected_at_, std::nullopt);
   short_connections_ =
@@ -73,7 +81,7 @@ void BridgeStatus::broker_failed(const BrokerError& error) {
           : fmt::format(
                 "the broker closes each connection within seconds. Another client probably has "
                 "the ID {} and takes messages of this bridge: give each bridge its own --client-id",
-                client_id_);
+                name_);
   report_problem();
   broker_outage_.failed(broker_problem_);
 }

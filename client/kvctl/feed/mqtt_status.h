@@ -18,8 +18,9 @@ class BridgeStatus {
  public:
   BridgeStatus(const Globals& globals, const BridgePlan& plan) : globals_(globals), plan_(plan) {}
 
-  // `direction` is "in" or "out". Call it before any figure.
-  void begin_report(const std::string& direction, const std::string& client_id);
+  // `direction` is "in" or "out". `name` is the client ID, or else a text that restarts keep. Call
+  // it before any figure.
+  void begin_report(const std::string& direction, const std::string& name);
   [[nodiscard]] ServiceReport& report() { return report_.value(); }
   void note(const std::string& sentence) const;
 
@@ -44,6 +45,7 @@ class BridgeStatus {
     Clock::time_point until;
   };
 
+  [[noreturn]] void stop(const Failure& failure);
   void report_problem();
   void report_failing_keys();
 
@@ -54,7 +56,7 @@ class BridgeStatus {
   Outage broker_outage_{globals_, "mqtt"};
   std::string node_problem_;
   std::string broker_problem_;
-  std::string client_id_;
+  std::string name_;
   std::optional<Clock::time_point> connected_at_;
   int short_connections_ = 0;                  // in a row
   std::map<std::string, FailingKey> failing_;  // by the shortened key; at most 10,000

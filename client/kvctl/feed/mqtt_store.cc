@@ -17,6 +17,17 @@
 namespace starling::cli {
 namespace {
 
+// A SET with IFDNE and this digest always writes, but fails for a key of another type.
+constexpr const char* unused_digest = "0000000000000000";
+// A digest ends this much later than its message.
+constexpr std::int64_t digest_margin_s = 5;
+// Each hop rounds an expiry interval to seconds. Intervals that differ by less count as equal.
+constexpr std::int64_t interval_tolerance_s = 3;
+
+std::string completion_field_of(const std::string& client_id) {
+  return std::string(bridge_state_prefix) + client_id;  // no message has such a key
+}
+
 // As the command DIGEST computes it.
 std::string payload_digest(std::string_view payload) { return to_hex(roll_hash(0, payload)); }
 
@@ -35,16 +46,15 @@ bool has_exact_expiry(const MessageExpiry& expiry) {
   return std::abs(duration_cast<milliseconds>(end).count() - expiry.unix_ms) <= 2'000;
 }
 
-// A digest ends a little later than its message.
 RedisCommand digest_update(const std::string& hash, const std::string& key,
-                           const std::string& digest, std::uint32_t seconds) {
+                           const std::string& digest, std::int64_t ttl_s) {
   if (digest.empty()) {
     return {"HDEL", hash, key};
   }
-  if (seconds == 0) {
+  if (ttl_s < 0) {
     return {"HSET", hash, key, digest};
   }
-  return {"HSETEX", hash, "EX", std::to_string(seconds + 5ULL), "FIELDS", "1", key, digest};
+  return {"HSETEX", hash, "EX", std::to_string(ttl_s), "FIELDS", "1", key, digest};
 }
 
 }  // namespace
@@ -137,10 +147,16 @@ void MessageStore::write(std::span<Write> writes) {
 
 // ---------------------------------------------------------------- messages
 
-void MessageStore::expect_replays(bool has_digests) {
+void MessageStore::expect_replays(const std::string& client_id) {
   tracks_keys_ = true;
-  keeps_all_keys_ = !has_digests;
+  keeps_all_keys_ = lacks_digests_ = false;
+  completion_field_ = completion_field_of(client_id);
+  replays_expected_at_ = std::chrono::steady_clock::now();
   newer_topics_.clear();
+}
+
+void MessageStore::mark_digests_complete(const std::string& client_id) {
+  run_on_state({"HSET", digests_key_, completion_field_of(client_id), "1"});
 }
 
 void MessageStore::track_key(const InboundMessage& message) {
@@ -157,78 +173,125 @@ void MessageStore::track_key(const InboundMessage& message) {
   }
 }
 
-// A message that changes nothing writes nothing, which ends a loop through a second bridge.
+// The same payload with a later end has been published again.
+bool MessageStore::is_seen(const InboundMessage& replay, const std::string& digest,
+                           const KnownMessage& known) const {
+  if (digest != known.digest || (replay.expiry.seconds != 0) != (known.ttl_s >= 0)) {
+    return false;
+  }
+  const std::int64_t max_age_s =
+      (std::chrono::steady_clock::now() - replays_expected_at_) / std::chrono::seconds(1);
+  return known.ttl_s < 0 ||
+         replay.expiry.seconds - max_age_s <= known.ttl_s - digest_margin_s + interval_tolerance_s;
+}
+
+// A message is written even if the key has its value, so that it wins against older writes that
+// this node lacks. Only the message of a bridge is not, which ends a loop between clusters.
 std::vector<RedisCommand> MessageStore::commands_for(InboundMessage message,
                                                      const std::string& digest,
-                                                     const std::string& known_digest) const {
+                                                     bool only_adds) const {
   const std::string key = plan_.key_prefix + message.topic;
-  const std::string seconds = std::to_string(message.expiry.seconds);
-  const bool expires = message.expiry.seconds != 0;
+  const std::int64_t seconds = message.expiry.seconds;
+  const bool skips_equal_value = !message.publisher.empty();
+  const std::string skipped_digest = skips_equal_value ? digest : unused_digest;
   std::vector<RedisCommand> commands;
   const auto set = [&](const auto&... options) {
     commands.push_back(moved_words("SET", key, std::move(message.payload), options...));
   };
+  std::vector<RedisCommand> ttl_changes;  // for a key that has the value
   if (message.is_for_stream) {
     commands.push_back(moved_words("XADD", key, "*", "payload", std::move(message.payload)));
     if (plan_.max_entries > 0) {
       commands[0].insert(commands[0].begin() + 2, {"MAXLEN", std::to_string(plan_.max_entries)});
     }
-  } else if (message.is_replay && newer_topics_.contains(roll_hash(0, message.topic))) {
-    return {};
-  } else if (message.is_replay && digest == known_digest) {
-    if (expires) {  // the same payload may have been published again, with a later end
-      set("IFDEQ", digest, "EX", seconds);
-    }
-  } else if (message.is_replay && keeps_all_keys_) {
-    expires ? set("NX", "EX", seconds) : set("NX");
+  } else if (only_adds) {
+    seconds != 0 ? set("NX", "EX", std::to_string(seconds)) : set("NX");
   } else if (message.payload.empty()) {
-    commands.push_back({"DEL", key});
-  } else if (!expires) {
-    set("IFDNE", digest);
-    commands.push_back({"PERSIST", key});
+    set("IFDNE", unused_digest, "PXAT", "1");  // deletes a string, and needs no further permission
+  } else if (seconds == 0) {
+    set("IFDNE", skipped_digest);
+    ttl_changes = {{"PERSIST", key}};
   } else if (has_exact_expiry(message.expiry)) {
     const std::string end = std::to_string(message.expiry.unix_ms);
-    set("IFDNE", digest, "PXAT", end);
-    commands.push_back({"PEXPIREAT", key, end, "GT"});
-    commands.push_back({"PEXPIREAT", key, end, "LT"});
+    set("IFDNE", skipped_digest, "PXAT", end);
+    ttl_changes = {{"PEXPIREAT", key, end, "GT"}, {"PEXPIREAT", key, end, "LT"}};
   } else {
-    set("EX", seconds);
+    set("IFDNE", skipped_digest, "EX", std::to_string(seconds));
+    ttl_changes = {{"EXPIRE", key, std::to_string(seconds - interval_tolerance_s), "GT"},
+                   {"EXPIRE", key, std::to_string(seconds + interval_tolerance_s), "LT"}};
   }
-  if (skips_ttl_commands_ && commands.size() > 1) {
-    commands.resize(1);
+  if (skips_equal_value && !skips_ttl_commands_) {
+    std::ranges::move(ttl_changes, std::back_inserter(commands));
   }
   return commands;
 }
 
-void MessageStore::store(std::vector<InboundMessage> messages) {
-  RedisCommand lookup{"HMGET", digests_key_};
+std::map<std::string, MessageStore::KnownMessage> MessageStore::load_known_messages(
+    const std::vector<InboundMessage>& messages) {
+  std::vector<std::string> keys;
   for (const InboundMessage& message : messages) {
     if (message.is_retained && !message.is_for_stream) {
-      lookup.push_back(plan_.key_prefix + message.topic);
+      keys.push_back(plan_.key_prefix + message.topic);
     }
   }
-  std::map<std::string, std::string> stored;  // digests by key; empty: no retained message
-  if (lookup.size() > 2) {
-    const auto found = run_on_state(lookup, CommandCode::redis_read).list();
-    for (std::size_t i = 0; i < found.size(); ++i) {
-      stored[lookup[i + 2]] = found[i].text().value_or("");
-    }
+  const auto read_fields = [&](RedisCommand command) {
+    command.insert(command.end(), keys.begin(), keys.end());
+    return run_on_state(std::move(command), CommandCode::redis_read).list();
+  };
+  std::map<std::string, KnownMessage> known;
+  if (keys.empty()) {
+    return known;
   }
-  std::map<std::string, std::string> latest = stored;
-  std::map<std::string, std::uint32_t> expiries;
+  const auto digests = read_fields({"HMGET", digests_key_, completion_field_});
+  for (std::size_t i = 1; i < digests.size(); ++i) {
+    known[keys[i - 1]].digest = digests[i].text().value_or("");
+  }
+  const auto ttls = read_fields({"HTTL", digests_key_, "FIELDS", std::to_string(keys.size())});
+  for (std::size_t i = 0; i < ttls.size(); ++i) {
+    known[keys[i]].ttl_s = ttls[i].number().value_or(-1);
+  }
+  if (!digests.empty() && !digests.front().text() &&
+      std::ranges::any_of(messages, &InboundMessage::is_replay) &&
+      !std::exchange(lacks_digests_, true)) {
+    status_.note(fmt::format(
+        "{} was evicted or deleted, or the session is older. So the retained messages of this "
+        "connection only add keys, and a key may keep an outdated value until its next message",
+        digests_key_));
+  }
+  return known;
+}
+
+void MessageStore::store(std::vector<InboundMessage> messages) {
+  std::map<std::string, KnownMessage> stored = load_known_messages(messages);
+  std::map<std::string, KnownMessage> latest;  // of the keys with a retained message in this batch
   std::vector<Write> writes;
   for (InboundMessage& message : messages) {
     const std::string key = plan_.key_prefix + message.topic;
     const std::string digest =
         message.payload.empty() || message.is_for_stream ? "" : payload_digest(message.payload);
-    std::string known;
-    if (message.is_retained && !message.is_for_stream) {
-      known = std::exchange(latest[key], digest);
-      expiries[key] = message.expiry.seconds;
+    const KnownMessage known = latest.contains(key) ? latest[key] : stored[key];
+    if (message.is_replay && is_seen(message, digest, known)) {
+      continue;
+    }
+    if (const std::int64_t seconds = message.expiry.seconds;
+        message.is_retained && !message.is_for_stream) {
+      latest[key] = {digest, seconds == 0 ? -1 : seconds + digest_margin_s};
     }
     track_key(message);
+    if (message.is_replay && newer_topics_.contains(roll_hash(0, message.topic))) {
+      status_.dropped(
+          1,
+          fmt::format(
+              "the retained message of {} is not stored: the topic also had a message that is not "
+              "retained, and MQTT does not tell which is newer. Publish retained messages with QoS "
+              "1",
+              escaped_key(message.topic)));
+      continue;
+    }
+    const bool only_adds =
+        message.is_replay && (keeps_all_keys_ || (lacks_digests_ && known.digest.empty()));
     Write& added = writes.emplace_back(message.topic);
-    for (RedisCommand& words : commands_for(std::move(message), digest, known)) {
+    for (RedisCommand& words : commands_for(std::move(message), digest, only_adds)) {
       added.commands.push_back({CommandCode::redis, plan_.db, key, std::move(words)});
     }
   }
@@ -240,11 +303,10 @@ void MessageStore::store(std::vector<InboundMessage> messages) {
   }
 
   std::vector<Command> updates;
-  for (const auto& [key, digest] : latest) {
-    const std::uint32_t seconds = expiries[key];
-    if (digest != stored[key] || seconds != 0) {
+  for (const auto& [key, message] : latest) {
+    if (message.digest != stored[key].digest || message.ttl_s >= 0 || stored[key].ttl_s >= 0) {
       updates.push_back({CommandCode::redis, plan_.db, digests_key_,
-                         digest_update(digests_key_, key, digest, seconds)});
+                         digest_update(digests_key_, key, message.digest, message.ttl_s)});
     }
   }
   run_all_on_state(updates);

@@ -5,13 +5,16 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <unordered_set>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/mqtt_bridge.h"
+#include "client/kvctl/feed/mqtt_loops.h"
 #include "client/kvctl/feed/mqtt_session.h"
+#include "common/try.h"
 #include "crdt/origin_stream.h"
 
 namespace starling::cli {
@@ -20,7 +23,8 @@ namespace {
 using namespace std::chrono_literals;
 
 // Mosquitto retains its version. A subscription to it makes a probe: a message that passes the
-// queue of the session, and has the next packet ID.
+// queue of the session, and has the next packet ID. The subscription stays, and so brings a message
+// that is not retained at each start of the broker.
 constexpr const char* probe_topic = "$SYS/broker/version";
 constexpr const char* dropped_count_topic = "$SYS/broker/publish/messages/dropped";
 constexpr std::uint32_t system_subscription = 2;
@@ -62,7 +66,7 @@ class MessageSubscriber {
     for (;;) {
       const BrokerResult state = follow_session();
       if (!state) {
-        steps_.clear();
+        continues_steps_ = has_preview_ = false;
         status_.broker_failed(state.error());
       }
     }
@@ -81,11 +85,17 @@ class MessageSubscriber {
     bool has_uncertain_gap = false;  // the messages of the batch come again
     bool needs_reconnect = false;
     bool has_foreign_topic = false;
+    bool awaits_end_of_replays = false;  // since one with QoS 0
     Clock::time_point next_probe{};
     // Of the latest message, unless it was a second copy.
     std::uint64_t digest = 0;
     std::uint32_t subscription = 0;
     std::uint64_t answer_count = 0;
+  };
+  // See preview_queue.
+  struct Preview {
+    bool has_messages = false;
+    bool needs_wait = false;
   };
 
   // ---------------------------------------------------------------- the session
@@ -112,10 +122,7 @@ class MessageSubscriber {
 
   // Returns without an error if it needs a new connection.
   [[nodiscard]] BrokerResult follow_session() {
-    BrokerResult state = connect(record_.client_id);
-    if (!state) {
-      return state;
-    }
+    TRY(connect(record_.client_id));
     status_.connected();
     const bool has_session = broker_->greeting().has_session;
     if (!has_session && record_.exists) {
@@ -127,24 +134,65 @@ class MessageSubscriber {
     if (!has_session) {
       acknowledged_id_ = 0;
       record_.flagged_filters = plan_.filters.keys;
-    } else if (!record_.exists) {
-      record_.has_digests = false;
+    }
+    if (!has_session && !record_.exists) {
+      store_.mark_digests_complete(record_.client_id);
     }
     record_.exists = true;
     save_session(record_, store_);
-    if (!has_session || !std::exchange(continues_steps_, false)) {
+    if (!std::exchange(has_preview_, false) && has_session && !former_filters_.keys.empty()) {
+      has_preview_ = TRY(preview_queue());
+      if (has_preview_) {
+        broker_->close();
+        return {};
+      }
+    }
+    if (!std::exchange(continues_steps_, true) || !has_session) {
       plan_steps();
     }
-    while (state && !progress_.needs_reconnect) {
-      state = round();
+    while (!progress_.needs_reconnect) {
+      TRY(round());
     }
-    continues_steps_ = state.has_value();
-    return state;
+    return {};
+  }
+
+  // Mosquitto sends a queued message without its expiry interval in the last second of that. So the
+  // queue is first read without acknowledgements, to note the messages that expire. One that lacks
+  // the interval both now and a second later has none. False if the queue is empty.
+  [[nodiscard]] std::expected<bool, BrokerError> preview_queue() {
+    expiring_messages_.clear();
+    preview_.emplace();
+    std::expected<bool, BrokerError> has_bytes = true;
+    for (const auto end = Clock::now() + 1100ms;
+         has_bytes && (*has_bytes || preview_->needs_wait) && Clock::now() < end;) {
+      has_bytes = broker_->receive(100ms);
+    }
+    const bool has_messages = preview_->has_messages;
+    preview_.reset();
+    TRY(has_bytes);
+    return has_messages;
+  }
+
+  void note_previewed(const Broker::Received& message) {
+    preview_->has_messages = true;
+    if (message.expiry.seconds != 0) {
+      expiring_messages_.insert(roll_hash(message.packet_id, message.topic));
+    } else if (any_filter_matches(former_filters_.keys, message.topic)) {
+      preview_->needs_wait = true;
+    }
+  }
+
+  // The queue comes before any answer, except that to the connection.
+  [[nodiscard]] MessageExpiry expiry_of(const Broker::Received& message) const {
+    const bool is_in_last_second =
+        message.expiry.seconds == 0 && broker_->answer_count() == 1 &&
+        expiring_messages_.contains(roll_hash(message.packet_id, message.topic));
+    return is_in_last_second ? MessageExpiry{.seconds = 1} : message.expiry;
   }
 
   // Each step runs when the broker has answered the one before, and no message is waiting.
   void plan_steps() {
-    store_.expect_replays(record_.has_digests);
+    store_.expect_replays(record_.client_id);
     steps_.clear();
     if (record_.is_mosquitto) {
       steps_.emplace_back([this] { probe(Answer::ignored); });
@@ -152,37 +200,28 @@ class MessageSubscriber {
       steps_.emplace_back([this] { probe(Answer::optional); });
       steps_.emplace_back([this] { adapt_to_broker(); });
     }
+    steps_.emplace_back([this] { subscribe_without_replays(); });
     for (const std::string& filter : plan_.filters.keys) {
       if (!has_filter(record_.flagged_filters, filter) && !is_shared_filter(filter) &&
           fetches_retained() && broker_->greeting().can_share) {
         plan_renewal(filter);
       }
       steps_.emplace_back([this, filter] { subscribe_with_replay(filter); });
+      steps_.emplace_back([this] { check_end_of_replays(); });
     }
     steps_.emplace_back([this] {
       store_.replays_requested();
-      for (const std::string& filter : plan_.filters.all()) {
-        broker_->subscribe(live_subscription(filter));
-      }
-    });
-    steps_.emplace_back([this] {
       for (const std::string& filter : record_.filters.all()) {
         if (!has_filter(plan_.filters.all(), filter)) {
           broker_->unsubscribe(filter);
         }
-      }
-      if (record_.is_mosquitto && !has_filter(plan_.filters.all(), dropped_count_topic)) {
-        broker_->subscribe({.filter = dropped_count_topic,
-                            .qos = 0,
-                            .identifier = system_subscription,
-                            .answer = Answer::optional});
       }
     });
     steps_.emplace_back([this] {
       record_.filters = plan_.filters;
       record_.flagged_filters =
           fetches_retained() ? plan_.filters.keys : std::vector<std::string>();
-      record_.has_digests = true;
+      store_.mark_digests_complete(record_.client_id);
       save_session(record_, store_);
       status_.note(fmt::format("subscribed as {}-in", record_.client_id));
     });
@@ -212,6 +251,21 @@ class MessageSubscriber {
             .keeps_retain_flag = fetches_retained() && !has_filter(plan_.filters.streams, filter)};
   }
 
+  // These come first, because replays may take long.
+  void subscribe_without_replays() {
+    for (const std::string& filter : plan_.filters.all()) {
+      if (is_shared_filter(filter) || has_filter(plan_.filters.streams, filter)) {
+        broker_->subscribe(live_subscription(filter));
+      }
+    }
+    if (record_.is_mosquitto && !has_filter(plan_.filters.all(), dropped_count_topic)) {
+      broker_->subscribe({.filter = dropped_count_topic,
+                          .qos = 0,
+                          .identifier = system_subscription,
+                          .answer = Answer::optional});
+    }
+  }
+
   // MQTT sends no retained messages for a shared subscription.
   void subscribe_with_replay(const std::string& filter) {
     if (is_shared_filter(filter)) {
@@ -221,9 +275,24 @@ class MessageSubscriber {
     Broker::Subscription replay = live;
     replay.retained = fetches_retained() ? Retained::always : Retained::if_new;
     ++replay.identifier;
+    replay.end_topic = marks_end_of_replays() ? probe_topic : "";
     broker_->subscribe(replay);
-    live.answer = Answer::ignored;  // a flood of replays may displace it
+    // The answer to this one follows the replays.
     broker_->subscribe(live);
+  }
+
+  [[nodiscard]] bool marks_end_of_replays() const {
+    return record_.is_mosquitto && fetches_retained() &&
+           !any_filter_matches(plan_.filters.keys, probe_topic);
+  }
+
+  // Replays with QoS 0 have no packet IDs, so only a missing end shows their loss.
+  void check_end_of_replays() {
+    if (std::exchange(progress_.awaits_end_of_replays, false) && marks_end_of_replays()) {
+      status_.dropped(1,
+                      "the broker has dropped an unknown number of retained messages with QoS 0. "
+                      "Raise max_queued_messages above their number, and restart the bridge");
+    }
   }
 
   void probe(Answer answer) {
@@ -232,7 +301,11 @@ class MessageSubscriber {
                         .retained = Retained::always,
                         .identifier = system_subscription,
                         .answer = answer});
-    broker_->unsubscribe(probe_topic, answer);
+    if (is_in_former_session_) {
+      broker_->unsubscribe(probe_topic, answer);
+    } else if (answer != Answer::ignored) {
+      broker_->request_barrier();
+    }
   }
 
   void adapt_to_broker() {
@@ -283,7 +356,7 @@ class MessageSubscriber {
   // The session itself stays, because it may have the subscriptions of another bridge.
   [[nodiscard]] bool take_former_messages() {
     bool has_successor = false;
-    store_.expect_replays(false);
+    store_.expect_replays(record_.client_id);
     steps_ = {[this] { probe(Answer::optional); },
               [&] {
                 has_successor = begin_own_session().has_value();
@@ -317,7 +390,6 @@ class MessageSubscriber {
     }
     if (state) {
       record_.exists = true;
-      record_.has_digests = false;
       record_.flagged_filters = plan_.filters.keys;
       save_session(record_, store_);
     }
@@ -338,11 +410,14 @@ class MessageSubscriber {
     const auto read_at = Clock::now();
     store_batch();
     status_.note_traffic(*broker_);
-    if (!has_bytes) {
-      return std::unexpected(has_bytes.error());
+    if (progress_.has_uncertain_gap) {
+      check_end_of_replays();
     }
+    TRY(has_bytes);
     if (!progress_.needs_reconnect && !*has_bytes) {
-      status_.report().note_caught_up(read_at);
+      if (steps_.empty()) {
+        status_.report().note_caught_up(read_at);
+      }
       if (!steps_.empty() && !broker_->awaits_answer()) {
         const auto step = std::move(steps_.front());
         steps_.pop_front();
@@ -372,6 +447,7 @@ class MessageSubscriber {
     batch_bytes_ = 0;
     stored_messages_ += messages.size();
     status_.report().set_backlog(messages.size());
+    echoes_.remove_echoes(messages);
     store_.store(std::move(messages));
     status_.report().set_backlog(0);
     if (record_.is_mosquitto && progress_.missing > 0 && !progress_.has_uncertain_gap) {
@@ -384,12 +460,21 @@ class MessageSubscriber {
   }
 
   void take(const Broker::Received& message) {
+    if (preview_ && message.packet_id != 0) {
+      note_previewed(message);
+    }
+    if (preview_ && (message.packet_id != 0 || batch_bytes_ >= max_batch_bytes)) {
+      return;
+    }
     check_packet_id(message.packet_id);
     if (progress_.has_uncertain_gap) {
       return;
     }
     const bool is_second = is_second_copy(message);
-    if (message.subscription == system_subscription ||
+    const bool ends_replays =
+        message.topic == probe_topic && message.subscription % 2 == 1 && marks_end_of_replays();
+    progress_.awaits_end_of_replays &= !ends_replays;
+    if (message.subscription == system_subscription || ends_replays ||
         (message.topic == probe_topic && !broker_->greeting().can_identify)) {
       take_system_message(message);
     } else if (!is_second) {
@@ -434,6 +519,13 @@ class MessageSubscriber {
     if (message.topic == probe_topic) {
       progress_.since_probe = 0;
       record_.is_mosquitto = message.payload.starts_with("mosquitto");
+      if (!message.is_retained && std::ranges::any_of(plan_.filters.all(), is_shared_filter)) {
+        status_.dropped(
+            1,
+            "the broker has restarted. Mosquitto 2.0 then forgets shared subscriptions, "
+            "so their messages are lost until a member of the group connects. A filter "
+            "without $share has no such gap");
+      }
     } else if (message.payload != "0" && Clock::now() >= next_count_warning_) {
       next_count_warning_ = Clock::now() + 10min;
       status_.note(fmt::format(
@@ -459,10 +551,12 @@ class MessageSubscriber {
     if (!is_planned && !is_for_stream && !any_filter_matches(filters.keys, topic)) {
       reject_foreign(topic);
     } else if (!is_for_stream || !is_replay) {
+      progress_.awaits_end_of_replays |= is_replay && message.packet_id == 0;
       batch_bytes_ += topic.size() + message.payload.size();
-      batch_.emplace_back(InboundMessage{topic, std::string(message.payload), is_for_stream,
-                                         message.is_retained, is_replay, message.expiry},
-                          message.packet_id != 0);
+      batch_.emplace_back(
+          InboundMessage{topic, std::string(message.payload), is_for_stream, message.is_retained,
+                         is_replay, expiry_of(message), message.publisher},
+          message.packet_id != 0);
     }
   }
 
@@ -486,6 +580,7 @@ class MessageSubscriber {
   BridgeStatus status_;
   MessageStore store_{plan_, status_};
   SessionRecord record_ = claim_session(plan_, store_, status_);
+  EchoFilter echoes_{plan_, store_, status_};
   TopicFilters former_filters_;
   std::optional<Broker> broker_;
   Progress progress_;
@@ -494,7 +589,10 @@ class MessageSubscriber {
   bool continues_steps_ = false;    // at the next connection
   bool has_asked_version_ = false;  // some brokers close the connection for that
   bool is_in_former_session_ = false;
-  std::vector<std::pair<InboundMessage, bool>> batch_;  // true: it awaits an acknowledgement
+  std::optional<Preview> preview_;                       // while it runs
+  bool has_preview_ = false;                             // for the next connection
+  std::unordered_set<std::uint64_t> expiring_messages_;  // hashes of packet ID and topic
+  std::vector<std::pair<InboundMessage, bool>> batch_;   // true: it awaits an acknowledgement
   std::size_t batch_bytes_ = 0;
   std::uint64_t stored_messages_ = 0;
   Clock::time_point next_count_warning_;
