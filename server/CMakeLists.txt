@@ -121,21 +121,26 @@ starling_library(starling_replica
     replica/objects/transaction_walks.cc
     replica/replication/catch_up.cc
     replica/replication/channels.cc
+    replica/replication/clock_sync.cc
+    replica/replication/connections.cc
+    replica/replication/dialer.cc
+    replica/replication/handshake.cc
+    replica/replication/heartbeats.cc
+    replica/replication/join_state.cc
+    replica/replication/member_features.cc
+    replica/replication/member_progress.cc
+    replica/replication/member_removal.cc
     replica/replication/members.cc
+    replica/replication/membership.cc
+    replica/replication/peer_admission.cc
+    replica/replication/puller.cc
+    replica/replication/pusher.cc
     replica/replication/replicator.cc
-    replica/replication/replicator_admission.cc
-    replica/replication/replicator_hello.cc
-    replica/replication/replicator_links.cc
-    replica/replication/replicator_members.cc
-    replica/replication/replicator_predecessors.cc
-    replica/replication/replicator_pull.cc
-    replica/replication/replicator_push.cc
-    replica/replication/replicator_seals.cc
-    replica/replication/replicator_shards.cc
-    replica/replication/replicator_usage.cc
     replica/replication/salvage.cc
     replica/replication/seal_promises.cc
     replica/replication/sealed_origins.cc
+    replica/replication/sealer.cc
+    replica/replication/usage_exchange.cc
     replica/state_machine/disk_format.cc
     replica/state_machine/data_size.cc
     replica/state_machine/data_survey.cc

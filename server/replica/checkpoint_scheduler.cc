@@ -77,7 +77,7 @@ bool CheckpointScheduler::is_behind() const {
 bool CheckpointScheduler::has_waste(Now now) {
   if (now.monotonic_us >= look_for_waste_us_) {
     look_for_waste_us_ = now.monotonic_us + 1'000'000;
-    has_waste_ = group_.has_tombstones() && group_.has_waste(replicator_.stable());
+    has_waste_ = group_.has_tombstones() && group_.has_waste(replicator_.progress().stable());
   }
   return has_waste_;
 }
@@ -122,7 +122,7 @@ void CheckpointScheduler::run(bool postponed, Effects& effects, Now now) {
   effects.checkpoint_is_urgent =
       std::exchange(was_full_, false) ||
       (had_enough_ && group_.memtable().generations().live().has_blind_writes);
-  effects.checkpoint = group_.checkpoint(group_.stamp_ms(now), replicator_.stable());
+  effects.checkpoint = group_.checkpoint(group_.stamp_ms(now), replicator_.progress().stable());
 }
 
 void CheckpointScheduler::done(const CheckpointDone& done, Now now) {

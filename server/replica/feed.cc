@@ -131,8 +131,8 @@ bool Feed::has_lost_own_writes(const VersionVector& seen) const {
   const auto peers = std::ranges::count_if(members.all(), [&](const wire::Member& member) {
     return member.node != self && !members.has_left(member.node);
   });
-  return !own.leq(group_.applied()) && replicator_.members_with(own) == 0 &&
-         std::cmp_equal(replicator_.members_with({}), peers) &&
+  return !own.leq(group_.applied()) && replicator_.progress().members_with(own) == 0 &&
+         std::cmp_equal(replicator_.progress().members_with({}), peers) &&
          !mutant("feed_waits_for_lost_process");
 }
 

@@ -39,12 +39,12 @@ bool FitnessMonitor::has_probed(Now now) const {
     }
     const Link* const link = replicator_.link_to(member.node);
     const bool is_heard =
-        link != nullptr && link->has_heartbeat && link->send_times.latest_us() >= since_us;
+        link != nullptr && link->has_heartbeat && link->timing.send_times.latest_us() >= since_us;
     if (is_heard && of(*link, now) == Fitness::fit) {
       return true;
     }
     has_tried_all &=
-        is_heard || (link == nullptr && replicator_.has_failed_to_reach(member, since_us));
+        is_heard || (link == nullptr && replicator_.dialer().has_failed_to_reach(member, since_us));
   }
   return has_tried_all || now.monotonic_us >= since_us + max_probe_us || mutant("fit_at_start");
 }
@@ -82,8 +82,8 @@ const Link* FitnessMonitor::member_ahead(Now now) const {
   for (const Link* link : replicator_.links()) {
     const bool lags = link->has_heartbeat ? replicator_.catch_up().lags(link->node)
                                           : !link->applied.leq(group_.applied());
-    if (lags && !is_silent(link->last_heard_us, now) && !mutant("lag_is_fit")) {
-      return replicator_.stalls().empty() ? link : nullptr;
+    if (lags && !is_silent(link->timing.last_heard_us, now) && !mutant("lag_is_fit")) {
+      return replicator_.puller().stalls().empty() ? link : nullptr;
     }
   }
   return nullptr;
@@ -109,7 +109,7 @@ Fitness FitnessMonitor::of(const Link& link, Now now) const {
                        : !link.ready        ? Fitness::not_serving
                        : link.has_heartbeat ? Fitness::fit
                                             : Fitness::behind;
-  return is_silent(link.last_heard_us, now) ? std::max(told, Fitness::silent) : told;
+  return is_silent(link.timing.last_heard_us, now) ? std::max(told, Fitness::silent) : told;
 }
 
 // Three of the five seconds after which the link is closed: clients need time to follow.

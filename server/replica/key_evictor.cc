@@ -20,7 +20,7 @@ constexpr std::size_t volatile_sample = 256;
 
 // A bound with a policy that this program does not know counts as none.
 DataBound bound_of(const Link& link) {
-  const wire::Usage::Bound& told = link.bound;
+  const wire::Usage::Bound& told = link.usage.bound;
   return told.max_bytes == 0 || told.policy >= eviction_policy_names.size()
              ? DataBound()
              : DataBound{std::min(told.max_bytes, DataBound::most_bytes),
@@ -88,7 +88,7 @@ void KeyEvictor::elect(Now now) {
       continue;
     }
     ++members_;
-    if (const auto place = order(bound_of(*link), link->bound.since_ms, link->node);
+    if (const auto place = order(bound_of(*link), link->usage.bound.since_ms, link->node);
         place < first) {
       first = place;
       bound = bound_of(*link);
@@ -124,8 +124,8 @@ void KeyEvictor::share_uses(Now now) {
     pending_.wake_at(report_due_us_);
   }
   const DataBound own = since_ms_ != 0 ? config_.data_bound : DataBound();
-  replicator_.share_usage({own.max_bytes, std::to_underlying(own.policy), since_ms_},
-                          mutant("uses_not_reported") ? std::string() : report);
+  replicator_.usage().share({own.max_bytes, std::to_underlying(own.policy), since_ms_},
+                            mutant("uses_not_reported") ? std::string() : report);
 }
 
 // The evictor may be frozen, or have a full disk. It is late until its next eviction.
@@ -149,7 +149,7 @@ void KeyEvictor::watch_evictor(Now now) {
 bool KeyEvictor::can_evict(Now now) {
   constexpr std::size_t entry_bytes = 1u << 20;
   has_met_members_ =
-      has_met_members_ || (replicator_.knows_clocks(now) &&
+      has_met_members_ || (replicator_.clocks().knows_clocks(now) &&
                            std::ranges::all_of(replicator_.links(), &Link::has_heartbeat));
   if (now.monotonic_us < own_is_known_us_) {
     pending_.wake_at(own_is_known_us_);

@@ -35,7 +35,8 @@ class KeyEvictor {
 
   // Call this in each tick, before the record is taken.
   void run(Now now) {
-    if (config_.data_bound.max_bytes > 0 || size_.is_on() || replicator_.has_heard_bound()) {
+    if (config_.data_bound.max_bytes > 0 || size_.is_on() ||
+        replicator_.usage().has_heard_bound()) {
       run_with_bound(now);
     }
   }

@@ -20,7 +20,7 @@ void LogTruncation::add_point(Now now) {
 
 bool LogTruncation::is_due(Now now) {
   constexpr std::uint64_t pause_us = 1'000'000;
-  if (now.monotonic_us < not_before_us_ || !replicator_.refused_for_good().empty()) {
+  if (now.monotonic_us < not_before_us_ || !replicator_.connections().refused_for_good().empty()) {
     return false;
   }
   not_before_us_ = now.monotonic_us + pause_us;
@@ -41,14 +41,14 @@ void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
                has_readers ? reader_retention_us : 0);
   const TruncationPoints::Mark* mark =
       points_.covered(std::min(end, points_.older_than(retention_us, now.monotonic_us)),
-                      replicator_.durable_everywhere());
+                      replicator_.progress().durable_everywhere());
   const auto bytes_behind = [this](std::uint64_t position) { return store_.log_bytes(position); };
   if (bytes_behind(mark != nullptr ? mark->position : 0) > config_.log_budget_bytes) {
     mark = points_.within(end, config_.log_budget_bytes, bytes_behind);
   }
   if (mark != nullptr && mark->position >= store_.bounds().first) {
     effects.truncate_below = mark->position + 1;
-    replicator_.raise_floor(mark->applied);
+    replicator_.progress().raise_floor(mark->applied);
     points_.forget_below(mark->position);
   }
 }

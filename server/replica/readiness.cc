@@ -29,8 +29,8 @@ std::optional<wire::Error> Readiness::cannot_serve() const {
     return wire::Error{wire::ErrorCode::not_ready,
                        "this node is new and still catching up with the member it joined"};
   }
-  if (!replicator_.refused_for_good().empty()) {
-    return wire::Error{wire::ErrorCode::not_ready, replicator_.refused_for_good(),
+  if (!replicator_.connections().refused_for_good().empty()) {
+    return wire::Error{wire::ErrorCode::not_ready, replicator_.connections().refused_for_good(),
                        wire::ErrorReason::node_expelled};
   }
   return std::nullopt;

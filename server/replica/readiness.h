@@ -21,7 +21,7 @@ class Readiness {
   Readiness(const Group& group, const Replicator& replicator, PendingEffects& pending)
       : group_(group), replicator_(replicator), pending_(pending) {}
 
-  [[nodiscard]] bool joined() const { return replicator_.has_joined(); }
+  [[nodiscard]] bool joined() const { return replicator_.join().has_joined(); }
   [[nodiscard]] bool stopping() const { return stopping_; }
   void stop() { stopping_ = true; }
   // Call this in each tick.

@@ -34,8 +34,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       filter_walk_(store_, config_, *group_, snapshot_queue_, checkpoints_),
       preload_(store_, config_, *group_, snapshot_queue_, checkpoints_, pending_),
       digests_(node_, config_, *group_, replicator_, snapshot_queue_, pending_),
-      snapshot_sender_(group_->self().start(), store_, config_, ends_, replicator_, snapshot_queue_,
-                       pending_),
+      snapshot_sender_(*group_, store_, config_, ends_, replicator_, snapshot_queue_, pending_),
       damage_(store_, pending_, recovered.damaged),
       seal_check_(*group_, replicator_, pending_),
       transfer_(store_, config_, *group_, replicator_, ends_, seal_check_, readiness_, damage_,
@@ -51,7 +50,7 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
                runner_, expiry_, removals_}),
       shards_(store_, config_, *group_, replicator_, readiness_, fitness_, handover_, pending_) {
   group_->be_alone(is_alone());
-  group_->set_feature_rules(*replicator_.new_feature_rules());
+  group_->set_feature_rules(*replicator_.features().take_new_rules());
   // Deadlines that S has written mean nothing without its clock, even if no rule is left.
   if (group_->strong().settings() != nullptr && !mutant("expiry_before_strong_clock")) {
     batches_.follow_clock(now);
@@ -82,17 +81,17 @@ Effects Replica::Impl::end_tick(Now now) {
   evictor_.run(now);
   shards_.run(effects, now);
   if (!transfer_.is_under_way()) {
-    replicator_.seal_ended(now);
+    replicator_.sealer().seal_ended(now);
   }
   strong_.end_tick(effects, now);
   effects.sync_soon = std::exchange(wants_sync_, false) || effects.sync_soon;
   if (group_->has_record() && !(mutant("reply_before_commit") && pending_.has_replies())) {
     auto written = group_->take_record();
     for (Run& own : written.own) {
-      replicator_.wrote(std::move(own));
+      replicator_.pusher().wrote(std::move(own));
     }
     for (const Run& run : strong_.has_led() ? std::span(written.strong) : std::span<Run>()) {
-      replicator_.push_strong(run);
+      replicator_.pusher().push_strong(run);
     }
     effects.record = LogWrite{written.position, std::move(written.bytes)};
     effects.sync_first = config_.sync == SyncMode::always && !mutant("always_unsynced");
@@ -123,7 +122,7 @@ Effects Replica::Impl::end_tick(Now now) {
                               snapshot_sender_.needed_position(truncation_.most_bytes())}),
                     effects, now);
   }
-  if (auto fact = replicator_.update_join(now)) {
+  if (auto fact = replicator_.join().update(now)) {
     effects.facts.push_back({std::string(fact_joined), std::move(*fact)});
   }
   readiness_.update(now);
@@ -132,7 +131,7 @@ Effects Replica::Impl::end_tick(Now now) {
   }
   const bool has_rules = group_->strong().rules() != nullptr;
   fitness_.update(effects, has_rules ? strong_.forwarder().without_leader_us(now) : 0, now);
-  replicator_.set_standing(standing(now));
+  replicator_.heartbeats().set_standing(standing(now));
   for (const DigestRound& round : digests_.take_finished(now)) {
     pending_.reply(round.client, round.client_request, {wire::Result(status(now, &round))});
   }
@@ -142,7 +141,7 @@ Effects Replica::Impl::end_tick(Now now) {
   // Set this before messages of this tick leave: until then no other node has seen an entry that
   // was written as the only member.
   group_->be_alone(is_alone());
-  if (auto rules = replicator_.new_feature_rules()) {
+  if (auto rules = replicator_.features().take_new_rules()) {
     group_->set_feature_rules(std::move(*rules));
   }
   collect_facts(effects);
@@ -233,19 +232,21 @@ void Replica::Impl::collect_facts(Effects& effects) {
   if (auto fact = format.take_fact()) {
     effects.facts.push_back({std::string(fact_format), std::move(*fact)});
   }
-  if (replicator_.features_changed()) {
-    effects.facts.push_back({std::string(fact_features), encode_features(replicator_.features())});
+  if (replicator_.features().take_changed()) {
+    effects.facts.push_back(
+        {std::string(fact_features), encode_features(replicator_.features().levels())});
   }
   // Facts are written before the record, and the list must not lose a half before `part` is safe.
-  if (store_.has_room(0) && group_->has_synced_shard() && replicator_.members_changed()) {
+  if (store_.has_room(0) && group_->has_synced_shard() &&
+      replicator_.membership().take_members_changed()) {
     effects.facts.push_back({std::string(fact_members), replicator_.members().encode()});
   }
-  if (store_.has_room(0) && replicator_.predecessors_changed()) {
+  if (store_.has_room(0) && replicator_.membership().take_predecessors_changed()) {
     effects.facts.push_back(
-        {std::string(fact_predecessors), encode_node_ids(replicator_.predecessors())});
+        {std::string(fact_predecessors), encode_node_ids(replicator_.membership().predecessors())});
   }
-  if (replicator_.promises_changed()) {
-    effects.facts.push_back({std::string(fact_promises), replicator_.promises().encode()});
+  if (replicator_.sealer().take_promises_changed()) {
+    effects.facts.push_back({std::string(fact_promises), replicator_.sealer().promises().encode()});
   }
   if (group_->deadline_clocks().changed()) {
     effects.facts.push_back({std::string(fact_clocks), group_->deadline_clocks().encode()});
@@ -257,9 +258,31 @@ void Replica::Impl::collect_facts(Effects& effects) {
     effects.facts.push_back({std::string(fact_ends), ends_.encode()});
   }
   last_backup_.collect(effects);
-  if (replicator_.fence_changed()) {
-    effects.facts.push_back({std::string(fact_fence), replicator_.refused_for_good()});
+  if (replicator_.connections().take_refusal_changed()) {
+    effects.facts.push_back(
+        {std::string(fact_fence), replicator_.connections().refused_for_good()});
   }
+}
+
+void Replica::Impl::on(PeerReceived&& input, Now now) {
+  const Link* const from = replicator_.received(input, now);
+  if (from == nullptr) {
+    return;
+  }
+  if (auto* strong = std::get_if<wire::Strong>(&input.message)) {
+    strong_links_.received(*from, std::move(*strong));
+  } else if (const auto* request = std::get_if<wire::DigestRequest>(&input.message)) {
+    digests_.received(*from, *request);
+  } else if (auto* reply = std::get_if<wire::DigestReply>(&input.message)) {
+    digests_.received(*from, std::move(*reply));
+  } else if (auto* pull = std::get_if<wire::StatePull>(&input.message)) {
+    snapshot_sender_.received(*from, std::move(*pull));
+  } else if (auto* rows = std::get_if<wire::StateRows>(&input.message)) {
+    transfer_.received(*from, std::move(*rows));
+  } else {
+    return;
+  }
+  pending_.want_tick();
 }
 
 void Replica::Impl::on(StopRequested, Now now) {
@@ -305,7 +328,7 @@ void Replica::Impl::expire(Now now) {
   const CatchUp& catch_up = replicator_.catch_up();
   const bool is_behind = expiry_awaits_member() && !mutant("expires_while_behind");
   if (readiness_.cannot_serve() || group_->full() || !group_->has_room_to_delete(entry_bytes) ||
-      !replicator_.knows_clocks(now) || is_behind) {
+      !replicator_.clocks().knows_clocks(now) || is_behind) {
     // No key can expire now. Trying again at once would keep the processor busy.
     constexpr std::uint64_t later_us = 100'000;
     pending_.wake_at(now.monotonic_us + (mutant("expiry_spins") ? 1 : later_us));
@@ -357,8 +380,8 @@ std::uint64_t Replica::Impl::rank(const ObjectKey& key) const {
 }
 
 std::uint32_t Replica::Impl::feature_level(std::uint64_t node) const {
-  const auto level = replicator_.features().find(node);
-  return level == replicator_.features().end() ? 0 : level->second;
+  const auto level = replicator_.features().levels().find(node);
+  return level == replicator_.features().levels().end() ? 0 : level->second;
 }
 
 std::uint64_t Replica::Impl::live_members() const {

@@ -101,18 +101,20 @@ class Replica::Impl {
   [[nodiscard]] std::uint32_t feature_level(std::uint64_t node) const;
   [[nodiscard]] std::uint64_t round_trip_us() const { return replicator_.round_trip_us(); }
   [[nodiscard]] bool is_alone() const { return replicator_.members().size() == 1; }
-  [[nodiscard]] std::uint64_t horizon_ms(Now now) { return hlc_unix_ms(replicator_.horizon(now)); }
+  [[nodiscard]] std::uint64_t horizon_ms(Now now) {
+    return hlc_unix_ms(replicator_.clocks().horizon(now));
+  }
   [[nodiscard]] bool has_joined() const { return readiness_.joined(); }
   [[nodiscard]] bool has_synced(const VersionVector& upto) const {
     return upto.leq(group_->durable());
   }
   [[nodiscard]] std::size_t members_synced(const VersionVector& upto) const {
-    return replicator_.members_synced(upto);
+    return replicator_.progress().members_synced(upto);
   }
-  void hurry() { replicator_.hurry(); }
+  void hurry() { replicator_.pusher().hurry(); }
   void request_sync() { wants_sync_ = true; }
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const {
-    return replicator_.members_with(upto);
+    return replicator_.progress().members_with(upto);
   }
   // The time against which deadlines are compared (R4.4).
   [[nodiscard]] std::int64_t expiry_ms(Now now) const {
@@ -150,10 +152,10 @@ class Replica::Impl {
   void on(ClientRequest request, Now now);
   void on(ClientGone gone, Now now);
   void on(PeerConnected input, Now now) { replicator_.connected(input, now); }
-  void on(const DialFailed& input, Now now) { replicator_.dial_failed(input, now); }
-  void on(const PeerClosed& input, Now now) { replicator_.closed(input, now); }
-  void on(PeerReceived&& input, Now now) { replicator_.received(std::move(input), now); }
-  void on(PeerHeard input, Now now) { replicator_.heard(input, now); }
+  void on(const DialFailed& input, Now now) { replicator_.dialer().dial_failed(input, now); }
+  void on(const PeerClosed& input, Now now) { replicator_.connections().closed(input, now); }
+  void on(PeerReceived&& input, Now now);
+  void on(PeerHeard input, Now now) { replicator_.connections().heard(input, now); }
   void on(LogSynced input, Now now) {
     group_->synced(input.position);
     consensus_.synced(input.position);

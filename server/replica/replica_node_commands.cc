@@ -50,15 +50,14 @@ ConflictQuery conflict_query(const wire::Command& command) {
 }
 
 wire::Result forget_members(Replicator& replicator, const wire::Command& command) {
-  std::string problem = replicator.forget(command.args, command.number == 1);
-  if (!problem.empty()) {
-    return wire::Error{wire::ErrorCode::bad_request, std::move(problem)};
+  if (auto forgotten = replicator.removal().forget(command.args, command.number == 1); !forgotten) {
+    return wire::Error{wire::ErrorCode::bad_request, std::move(forgotten.error())};
   }
   return wire::Ok{};
 }
 
 wire::Result upgrade_disk_format(Group& group, const Replicator& replicator) {
-  if (std::string problem = replicator.format_4_problem(); !problem.empty()) {
+  if (std::string problem = replicator.features().format_4_problem(); !problem.empty()) {
     return wire::Error{wire::ErrorCode::refused, std::move(problem)};
   }
   group.require_format_4();
@@ -99,9 +98,10 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
                        "this node is still catching up with writes that the backup has; run `kvctl "
                        "wait converged --all` first"};
   }
-  const NodeIds nodes = replicator.predecessors_of(cut, decode_node_ids(command.args[1]));
+  const NodeIds nodes =
+      replicator.membership().predecessors_of(cut, decode_node_ids(command.args[1]));
   if (const std::string name = absent_holder(cut, applied, replicator, now);
-      !name.empty() && replicator.predecessors_of(cut, {}).empty() &&
+      !name.empty() && replicator.membership().predecessors_of(cut, {}).empty() &&
       (command.number & wire::restore_forced) == 0) {
     return wire::Error{wire::ErrorCode::refused,
                        "the backup has writes that this node lacks, and " + name +
@@ -109,7 +109,8 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
                            "and lists would be doubled. Start it, or run `kvctl forget " +
                            name + "` if it is gone for good; --force restores anyway"};
   }
-  if ((command.number & wire::restore_dry_run) == 0 && !replicator.add_predecessors(nodes)) {
+  if ((command.number & wire::restore_dry_run) == 0 &&
+      !replicator.membership().add_predecessors(nodes)) {
     return wire::Error{
         wire::ErrorCode::too_large,
         "this cluster has restored backups of too many other nodes; restore into a new cluster, "
@@ -145,7 +146,7 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   }
   const wire::Command& command = commands.front();
   const CommandCode code = command.code;
-  const bool is_refused = !replicator_.refused_for_good().empty();
+  const bool is_refused = !replicator_.connections().refused_for_good().empty();
   if (commands.size() > 1) {
     pending_.refuse(request,
                     {wire::ErrorCode::bad_request,
@@ -217,7 +218,8 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
 }
 
 wire::Result Replica::Impl::repair(const wire::Command& command) {
-  const auto source = command.args.empty() ? 0 : replicator_.ready_member_named(command.args[0]);
+  const auto source =
+      command.args.empty() ? 0 : replicator_.membership().ready_member_named(command.args[0]);
   if (!source || *source == node_) {
     return wire::Error{wire::ErrorCode::bad_request,
                        source ? "a node cannot be repaired from itself" : source.error()};
@@ -254,7 +256,8 @@ wire::Result Replica::Impl::cut_or_heal(const wire::Command& command) {
                          "no other member is called \"" + name + "\"; `kvctl status` lists them"};
     }
   }
-  command.code == CommandCode::partition ? replicator_.cut(nodes) : replicator_.heal(nodes);
+  command.code == CommandCode::partition ? replicator_.connections().cut(nodes)
+                                         : replicator_.connections().heal(nodes);
   return wire::Ok{};
 }
 

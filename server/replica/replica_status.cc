@@ -54,7 +54,7 @@ std::string advice_about(const PeerView& away, const std::vector<PeerView>& peer
 }
 
 std::string not_joined(const Replicator& replicator) {
-  const std::string problems = replicator.join_problems();
+  const std::string problems = replicator.dialer().join_problems();
   return "no member of --join was reached yet" + (problems.empty() ? "" : " (" + problems + ")");
 }
 
@@ -265,10 +265,10 @@ View Replica::Impl::view(Now now) const {
   note_state_transfer(view);
   note_storage(view);
   note_fitness(view, now);
-  for (const std::string& conflict : replicator_.conflicts(now)) {
+  for (const std::string& conflict : replicator_.admission().conflicts(now)) {
     view.degraded.push_back({Problem::Code::member_refused, conflict, conflict});
   }
-  for (const std::string& stall : replicator_.stalls()) {
+  for (const std::string& stall : replicator_.puller().stalls()) {
     view.degraded.push_back({Problem::Code::replication_stalled, stall, stall});
   }
   if (checkpoints_.quarantined() > 0) {
@@ -315,7 +315,7 @@ View Replica::Impl::figures(Now now) const {
   view.entries_applied = group_->entries_from_peers();
   view.write_stalls = runner_.stalls();
   view.write_stall_us = runner_.stall_us(now);
-  view.peers_refused = replicator_.refused();
+  view.peers_refused = replicator_.connections().goodbyes();
   view.duplicates_dropped = group_->duplicates();
   view.runs_dropped = group_->held().runs_dropped();
   view.messages = replicator_.channels().counts();
@@ -340,9 +340,9 @@ View Replica::Impl::figures(Now now) const {
     if (const Link* link = replicator_.link_to(peer.node)) {
       peer.fitness = fitness_.of(*link, now);
     }
-    const VersionVector& durable = replicator_.durable_at(peer.node);
+    const VersionVector& durable = replicator_.progress().durable_at(peer.node);
     peer.log_bytes = truncation_.bytes_kept_for(durable);
-    peer.below_log = !replicator_.floor().leq(durable);
+    peer.below_log = !replicator_.progress().floor().leq(durable);
     if (!peer.cut && !peer.connected) {
       peer.tombstone_bytes = digests_.tombstone_bytes();
     }
@@ -351,7 +351,7 @@ View Replica::Impl::figures(Now now) const {
 }
 
 void Replica::Impl::note_membership(View& view) const {
-  const std::string& refused = replicator_.refused_for_good();
+  const std::string& refused = replicator_.connections().refused_for_good();
   if (!refused.empty()) {
     view.not_ready.push_back({Problem::Code::expelled, refused});
   }
@@ -361,7 +361,7 @@ void Replica::Impl::note_membership(View& view) const {
   if (!readiness_.joined()) {
     view.not_ready.push_back(
         {Problem::Code::joining,
-         replicator_.join_goal() || !view.peers.empty() ? "catching up with the member it joined"
+         replicator_.join().goal() || !view.peers.empty() ? "catching up with the member it joined"
          : config_.join.empty() ? "its first start had --join, and it has not joined yet: start it "
                                   "with --join, or empty the directory to begin a new cluster"
                                 : not_joined(replicator_)});
@@ -388,7 +388,7 @@ void Replica::Impl::note_state_transfer(View& view) const {
   }
   const std::string& failure = transfer_.failure();
   if (!view.has_damaged_data && !failure.empty() &&
-      (view.state_sync || !replicator_.state_sources().empty())) {
+      (view.state_sync || !replicator_.puller().state_sources().empty())) {
     (readiness_.joined() ? view.degraded : view.not_ready)
         .push_back({Problem::Code::state_transfer_failed,
                     "the last attempt failed to take over the state of " + failure});
@@ -445,7 +445,7 @@ void Replica::Impl::note_fitness(View& view, Now now) const {
 
 void Replica::Impl::note_peers(View& view) const {
   // Do not advise the operator of a refused node to forget the other members.
-  const bool is_refused = !replicator_.refused_for_good().empty();
+  const bool is_refused = !replicator_.connections().refused_for_good().empty();
   for (const PeerView& peer : view.peers) {
     if (peer.cut) {
       view.degraded.push_back({Problem::Code::member_unreachable,
@@ -506,7 +506,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   const View view = this->view(now);
   const wire::DigestReply* const own = digest_in(round, node_);
   // Of two processes with one identity only one answers for the member. The other may have more.
-  const std::vector<std::string> stalls = replicator_.stalls();
+  const std::vector<std::string> stalls = replicator_.puller().stalls();
   bool converged = own != nullptr && stalls.empty();
   JsonWriter json;
   json.begin_object();
@@ -521,7 +521,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   write_readiness(json, view, round);
   json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));
-  const std::string& expelled = replicator_.refused_for_good();
+  const std::string& expelled = replicator_.connections().refused_for_good();
   if (!expelled.empty()) {
     json.key("expelled").value(expelled);
   }
@@ -546,7 +546,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     write_data(json.key("data"), view.data);
   }
   json.key("predecessors").begin_array();
-  for (const std::uint64_t node : replicator_.predecessors()) {
+  for (const std::uint64_t node : replicator_.membership().predecessors()) {
     json.value(std::to_string(node));
   }
   json.end_array();
@@ -556,7 +556,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     write_peer(json, peer, replicator_.members().find(peer.node));
     json.key("may_forget").value(expelled.empty() && may_forget(peer, view.peers));
     if (const Link* link = replicator_.link_to(peer.node)) {
-      json.key("has_format_4").value(has_key_rows(link->key_rows));
+      json.key("has_format_4").value(has_key_rows(link->features.key_rows));
     }
     if (round != nullptr && round->asked.contains(peer.node)) {
       converged = write_comparison(json, own, digest_in(round, peer.node)) && converged;

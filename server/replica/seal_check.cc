@@ -36,8 +36,9 @@ void SealCheck::run(Now now) {
   const bool has_waited =
       now.monotonic_us >= *all_have_since_us_ + redial_us || mutant("first_seal_refuses");
   if (is_met_again && has_waited) {
-    replicator_.refuse_for_good("it has more of a process that has ended than they agreed on");
-    pending_.report(Severity::error, replicator_.refused_for_good());
+    replicator_.connections().refuse_for_good(
+        "it has more of a process that has ended than they agreed on");
+    pending_.report(Severity::error, replicator_.connections().refused_for_good());
   }
 }
 

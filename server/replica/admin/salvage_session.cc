@@ -123,8 +123,8 @@ std::optional<wire::Error> adopt_salvaged(const std::vector<std::string>& runs, 
     Run run = read_run(in);
     const Dot last{run.origin, run.last};
     // Salvaged entries have origins of their own, never that of a member.
-    if (!in.complete() || replicator.has_ended(run.origin) || !is_salvaged_name(run.origin) ||
-        replicator.members().find(run.origin.node) != nullptr) {
+    if (!in.complete() || replicator.sealer().has_ended(run.origin) ||
+        !is_salvaged_name(run.origin) || replicator.members().find(run.origin.node) != nullptr) {
       return wire::Error{wire::ErrorCode::bad_request, "these are no valid salvaged entries"};
     }
     if (auto problem = readiness.cannot_write(bytes.size())) {

@@ -53,7 +53,7 @@ bool GuestLinks::take(const PeerHeard& input, Now now) {
 bool GuestLinks::take(PeerReceived& input, Now now) {
   const ConnectionId connection = input.connection;
   const auto* const bytes = std::get_if<wire::Guest>(&input.message);
-  if (bytes != nullptr && replicator_.release(connection)) {
+  if (bytes != nullptr && replicator_.connections().release(connection)) {
     if (!own_) {
       effects_.closes.push_back({connection});
       return true;
@@ -108,7 +108,7 @@ void GuestLinks::on(Guest& guest, GuestHello hello, Now now) {
     addresses_[guest.dialed].node = node;
   }
   const Guest* const old = greeted_.contains(node) ? &guests_.at(greeted_.at(node)) : nullptr;
-  if (node == own_->sender.node || replicator_.is_cut(node) ||
+  if (node == own_->sender.node || replicator_.connections().is_cut(node) ||
       (old != nullptr && !replaces(guest, hello, *old))) {
     drop(guest, {}, now);
     return;
@@ -129,7 +129,7 @@ void GuestLinks::on(Guest& guest, GuestHello hello, Now now) {
   send(guest, GuestHeartbeat{guest.hello->revision, map_.hash(), !has_met_ && is_met(node)});
 }
 
-// Both sides keep the same connection, by the rule of Replicator::drop_duplicates.
+// Both sides keep the same connection, by the rule of Handshake::drop_duplicates.
 bool GuestLinks::replaces(const Guest& guest, const GuestHello& hello, const Guest& old) const {
   if (hello.process != old.hello->process) {
     return old.hello->process < hello.process;
@@ -226,7 +226,7 @@ void GuestLinks::dial_missing(Now now) {
   for (const auto& [id, entry] : map_.entries()) {
     for (const shard::Member& member : entry.route.members) {
       if (!entry.is_forgotten && member.node != own_->sender.node &&
-          !greeted_.contains(member.node) && !replicator_.is_cut(member.node)) {
+          !greeted_.contains(member.node) && !replicator_.connections().is_cut(member.node)) {
         dial(member.peer_address, now);
       }
     }
@@ -250,7 +250,7 @@ void GuestLinks::poll(GuestHello hello, Now now) {
     const bool is_silent = fitness_.is_silent(guest.heard_us, now);
     revision_ += std::exchange(guest.is_silent, is_silent) != is_silent ? 1 : 0;
     if (now.monotonic_us >= guest.heard_us + timeout_us ||
-        (guest.hello && replicator_.is_cut(guest.hello->sender.node))) {
+        (guest.hello && replicator_.connections().is_cut(guest.hello->sender.node))) {
       drop(guest, "it is silent; name the --peer address of a node that has a shard", now);
     } else if (guest.hello) {
       set_reach(guest);

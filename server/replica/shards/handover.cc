@@ -46,7 +46,7 @@ bool Handover::may_lack_writes(Now now) const {
   if (const SplitPlan* plan = shard.plan()) {
     return plan->moves.has(group_.self().node) && !(follows(*plan) && has_earlier_writes_);
   }
-  return !stays_ && replicator_.knows_of_plan() && group_.has_room(0);
+  return !stays_ && replicator_.membership().knows_of_plan() && group_.has_room(0);
 }
 
 bool Handover::may_redirect_to(std::uint64_t node) const {

@@ -75,7 +75,7 @@ ShardCommands::Done ShardCommands::found(const std::string& name, const shard::S
         "this cluster may have keys of any slot; leave out --slots, and give slots away with "
         "`kvctl shard split`");
   }
-  if (std::string problem = replicator_.format_4_problem(); !problem.empty()) {
+  if (std::string problem = replicator_.features().format_4_problem(); !problem.empty()) {
     return shard_refusal(std::move(problem));
   }
   if (std::string problem = guests_.meet_problem(); state.awaits_claim() && !problem.empty()) {
@@ -160,7 +160,7 @@ std::expected<SplitPlan, wire::Error> ShardCommands::plan(const SplitRequest& re
                  {child_claim(claim, seed, claim.name, claim.slots - request.slots)},
                  {child_claim(claim, seed, request.new_name, request.slots)}};
   for (const std::string& name : request.members) {
-    const auto node = replicator_.ready_member_named(name);
+    const auto node = replicator_.membership().ready_member_named(name);
     if (!node) {
       return shard_refusal(node.error() + ". A member of the new shard first joins " + claim.name);
     }

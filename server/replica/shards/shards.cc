@@ -93,7 +93,7 @@ void Shards::run(Effects& effects, Now now) {
   if (group_.shard().revision() == 0) {
     return;
   }
-  replicator_.follow_shard(now);
+  replicator_.admission().follow_shard(now);
   if (is_due(now)) {
     refresh();
     check_own_claim();
@@ -106,7 +106,7 @@ void Shards::run(Effects& effects, Now now) {
     }
     split_.sweep(now);
   }
-  replicator_.follow_shard(now);
+  replicator_.admission().follow_shard(now);
 }
 
 void Shards::collect(Effects& effects, Now now) {
@@ -126,7 +126,7 @@ void Shards::collect(Effects& effects, Now now) {
       pending_.sync_first();
     }
     refresh();
-    readiness_.stopping() || !replicator_.refused_for_good().empty()
+    readiness_.stopping() || !replicator_.connections().refused_for_good().empty()
         ? guests_.close_all(now)
         : guests_.poll(own_hello(), now);
     if (store_.has_room(0) && std::exchange(stored_revision_, map_.revision()) != map_.revision()) {
@@ -159,7 +159,8 @@ void Shards::found_by_flags(Now now) {
 // Stops a node that would take writes which no owner of their slots gets.
 void Shards::check_own_claim() {
   const ShardState& state = group_.shard();
-  if (state.id() == 0 || !replicator_.refused_for_good().empty() || store_.known_damage().any()) {
+  if (state.id() == 0 || !replicator_.connections().refused_for_good().empty() ||
+      store_.known_damage().any()) {
     return;
   }
   const shard::Claim* const later = map_.descendant_of(state.id());
@@ -167,10 +168,11 @@ void Shards::check_own_claim() {
                           (later->is_or_descends_from(state.plan()->stays.claim.id) ||
                            later->is_or_descends_from(state.plan()->moves.claim.id));
   if (later != nullptr && !is_planned && !mutant("parent_id_replicates")) {
-    replicator_.refuse_for_good("its shard was split without it");
+    replicator_.connections().refuse_for_good("its shard was split without it");
   } else if (const auto* own = map_.find(state.id()); own != nullptr && own->is_forgotten) {
-    replicator_.refuse_for_good("its shard was forgotten (kvctl shard forget)",
-                                "`kvctl backup` here, and `kvctl restore` at the cluster");
+    replicator_.connections().refuse_for_good(
+        "its shard was forgotten (kvctl shard forget)",
+        "`kvctl backup` here, and `kvctl restore` at the cluster");
   }
 }
 
@@ -220,8 +222,8 @@ GuestHello Shards::own_hello() const {
   hello.sender.is_ready = own_fitness_ != Fitness::not_serving;
   if (const ShardSettings* settings = group_.shard().settings()) {
     hello.shard = mutant("claims_at_plan") ? own_routes().back() : own_route();
-    hello.has_parted =
-        settings->sibling && (!settings->swept.empty() || replicator_.all_members_have_parted());
+    hello.has_parted = settings->sibling && (!settings->swept.empty() ||
+                                             replicator_.membership().all_members_have_parted());
     hello.access = access_;
     hello.halves = settings->plan ? own_routes() : shard::Routes();
   }

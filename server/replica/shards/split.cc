@@ -21,7 +21,7 @@ void Split::poll(Now now) {
                                         " is at the step " + std::string(progress_->step));
   }
   const bool may_sweep = progress_ && (progress_->step == "sweep" || mutant("sweep_before_part"));
-  if (!may_sweep || !replicator_.is_first_ready_member()) {
+  if (!may_sweep || !replicator_.membership().is_first_ready_member()) {
     sweep_.reset();
     sweep_problem_.clear();
   } else if (!sweep_) {
@@ -61,10 +61,10 @@ std::string Split::collect(const SplitPlan& plan) {
     }
   }
   if (missing.empty()) {
-    missing = replicator_.would_empty_half({});
+    missing = replicator_.removal().would_empty_half({});
   }
   if (missing.empty() && !mutant("split_skips_seals")) {
-    missing = replicator_.missing_seals();
+    missing = replicator_.sealer().missing_seals();
   }
   return missing.empty() ? collect_strong(plan) : missing;
 }
@@ -149,7 +149,7 @@ SplitProgress Split::follow_parting(const ShardSettings& settings) {
       return {"part", other, std::move(missing)};
     }
     // Afterwards no write of the other half can arrive behind the sweep.
-    if (std::string missing = replicator_.missing_seals(); !missing.empty()) {
+    if (std::string missing = replicator_.sealer().missing_seals(); !missing.empty()) {
       return {"seal", other, std::move(missing)};
     }
   }

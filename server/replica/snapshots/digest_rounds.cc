@@ -38,7 +38,8 @@ void DigestRounds::begin(const ClientRequest& request, Now now) {
 
 void DigestRounds::ask(const Link& link, std::uint64_t number, DigestRound& round, Now now) {
   round.asked[link.node].insert(link.connection);
-  replicator_.request_digest(link.connection, {number, (round.until_us - now.monotonic_us) / 1000});
+  replicator_.send(link.connection,
+                   wire::DigestRequest{number, (round.until_us - now.monotonic_us) / 1000});
 }
 
 // A question ends with its connection. Two nodes that have dialled each other close one of their
@@ -58,6 +59,17 @@ void DigestRounds::forget(const std::set<RequestId>& clients) {
   std::erase_if(rounds_, [&](const auto& round) { return clients.contains(round.second.client); });
 }
 
+void DigestRounds::received(const Link& from, const wire::DigestRequest& request) {
+  constexpr std::size_t max_questions = 1024;
+  if (questions_.size() < max_questions) {
+    questions_.push_back({from.connection, request.id, request.wait_ms});
+  }
+}
+
+void DigestRounds::received(const Link& from, wire::DigestReply reply) {
+  answers_.push_back({from.node, std::move(reply)});
+}
+
 void DigestRounds::run(Now now) {
   take_messages(now);
   ask_again(now);
@@ -65,21 +77,20 @@ void DigestRounds::run(Now now) {
 }
 
 void DigestRounds::take_messages(Now now) {
-  for (const auto& question : replicator_.take_digest_questions()) {
+  for (const auto& question : std::exchange(questions_, {})) {
     if (waiters_.size() < 2 * most_digest_waiters) {  // a peer without an answer asks again
       const std::uint64_t wait_ms = question.wait_ms == 0 ? peer_timeout_ms : question.wait_ms;
       wait(question, now.monotonic_us + std::min(wait_ms, peer_timeout_ms) * 1000);
     }
   }
-  for (auto& answer : replicator_.take_digest_answers()) {
+  for (auto& answer : std::exchange(answers_, {})) {
     if (const auto round = rounds_.find(answer.reply.id); round != rounds_.end()) {
       round->second.answers[answer.node] = std::move(answer.reply);
     }
   }
 }
 
-void DigestRounds::wait(std::variant<Replicator::DigestQuestion, std::uint64_t> who,
-                        std::uint64_t until_us) {
+void DigestRounds::wait(std::variant<Question, std::uint64_t> who, std::uint64_t until_us) {
   waiters_.push_back({who, until_us, walks_, group_.applied()});
 }
 
@@ -90,7 +101,7 @@ bool DigestRounds::still_waits(const Waiter& waiter, Now now) const {
   if (const auto* round = std::get_if<std::uint64_t>(&waiter.who)) {
     return rounds_.contains(*round);
   }
-  const ConnectionId from = std::get<Replicator::DigestQuestion>(waiter.who).from;
+  const ConnectionId from = std::get<Question>(waiter.who).from;
   return std::ranges::any_of(replicator_.links(),
                              [&](const Link* link) { return link->connection == from; });
 }
@@ -154,9 +165,9 @@ void DigestRounds::take_slice(SnapshotJobDone done, Now now) {
     if (!serves(walk, waiter)) {
       return false;
     }
-    if (const auto* question = std::get_if<Replicator::DigestQuestion>(&waiter.who)) {
+    if (const auto* question = std::get_if<Question>(&waiter.who)) {
       const VersionVector& v = mutant("digest_of_older_cut") ? group_.applied() : walk.applied;
-      replicator_.answer_digest(question->from, {question->id, v, walk.digest, walk.cells});
+      replicator_.send(question->from, wire::DigestReply{question->id, v, walk.digest, walk.cells});
     } else if (const auto round = rounds_.find(std::get<std::uint64_t>(waiter.who));
                round != rounds_.end()) {
       round->second.answers[node_] = {round->first, walk.applied, walk.digest, walk.cells};

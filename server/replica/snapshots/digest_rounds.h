@@ -68,7 +68,10 @@ class DigestRounds {
   // Begins a round for a client: requests digests of this node and of all connected members.
   void begin(const ClientRequest& request, Now now);
   void forget(const std::set<RequestId>& clients);
-  // Takes in digest requests and digests of peers, and continues the walk.
+  // These two queue a message for the next `run`.
+  void received(const Link& from, const wire::DigestRequest& request);
+  void received(const Link& from, wire::DigestReply reply);
+  // Handles the queued messages, and continues the walk.
   void run(Now now);
   // Frees the snapshot, unless a job reads it. The next `run` begins a new walk.
   void release_snapshot();
@@ -79,8 +82,17 @@ class DigestRounds {
   [[nodiscard]] std::uint64_t tombstone_bytes() const { return tombstone_bytes_; }
 
  private:
+  struct Question {
+    ConnectionId from = 0;
+    std::uint64_t id = 0;
+    std::uint64_t wait_ms = 0;  // how long the peer waits for the answer; 0: unknown
+  };
+  struct Answer {
+    std::uint64_t node = 0;
+    wire::DigestReply reply;
+  };
   struct Waiter {  // a peer, or a round of this node by its number
-    std::variant<Replicator::DigestQuestion, std::uint64_t> who;
+    std::variant<Question, std::uint64_t> who;
     std::uint64_t until_us = 0;
     std::uint64_t walks = 0;  // number of walks that had begun before the request
     VersionVector seen;       // V at that time: the digest must cover it
@@ -89,7 +101,7 @@ class DigestRounds {
   void ask(const Link& link, std::uint64_t number, DigestRound& round, Now now);
   void ask_again(Now now);
   void take_messages(Now now);
-  void wait(std::variant<Replicator::DigestQuestion, std::uint64_t> who, std::uint64_t until_us);
+  void wait(std::variant<Question, std::uint64_t> who, std::uint64_t until_us);
   void walk(Now now);
   void take_slice(SnapshotJobDone done, Now now);
   void fail(const std::string& why);
@@ -106,6 +118,8 @@ class DigestRounds {
   SnapshotQueue& jobs_;
   PendingEffects& pending_;
 
+  std::vector<Question> questions_;
+  std::vector<Answer> answers_;
   std::map<std::uint64_t, DigestRound> rounds_;
   std::uint64_t last_round_ = 0;
   std::vector<Waiter> waiters_;

@@ -18,7 +18,7 @@ constexpr std::size_t most_answer_bytes = 78u << 20;  // of the 80 MiB of a fram
 std::uint64_t slice_bytes(const Link* link, const Config& config) {
   constexpr std::uint64_t distant_us = 5000;
   constexpr std::uint64_t near_bytes = 1u << 20;
-  const bool is_distant = link != nullptr && link->round_trip.least_us() > distant_us;
+  const bool is_distant = link != nullptr && link->timing.round_trip.least_us() > distant_us;
   return is_distant ? config.pull_answer() : std::min(near_bytes, config.pull_answer());
 }
 
@@ -33,16 +33,17 @@ std::string too_large(std::string_view row_key) {
 
 // The ids of snapshots begin with the start of this process. So a peer cannot continue a snapshot
 // of another process with the same node id, which runs on a copy of the data directory.
-SnapshotSender::SnapshotSender(std::uint64_t process, const Store& store, const Config& config,
+SnapshotSender::SnapshotSender(const Group& group, const Store& store, const Config& config,
                                const SealedOrigins& ends, Replicator& replicator,
                                SnapshotQueue& jobs, PendingEffects& pending)
-    : store_(store),
+    : group_(group),
+      store_(store),
       config_(config),
       ends_(ends),
       replicator_(replicator),
       jobs_(jobs),
       pending_(pending),
-      last_id_(process) {}
+      last_id_(group.self().start()) {}
 
 void SnapshotSender::release_files(LentSnapshot& lent) {
   if (lent.files != nullptr) {
@@ -53,7 +54,8 @@ void SnapshotSender::release_files(LentSnapshot& lent) {
 // No message ends a transfer, but the heartbeats of the peer show its result. A peer that replaces
 // a corrupt state may have all entries before it begins.
 bool SnapshotSender::has_entries_of(std::uint64_t node, const LentSnapshot& lent) const {
-  return lent.applied.leq(replicator_.durable_at(node)) && !mutant("log_kept_after_copy");
+  return lent.applied.leq(replicator_.progress().durable_at(node)) &&
+         !mutant("log_kept_after_copy");
 }
 
 // A snapshot keeps old rows, and links keep the files that a compaction has replaced. So they end
@@ -78,17 +80,27 @@ void SnapshotSender::end_all() {
   }
 }
 
+void SnapshotSender::received(const Link& from, wire::StatePull pull) {
+  std::erase_if(questions_, [&](const Question& one) { return one.from == from.connection; });
+  questions_.push_back({from.connection, from.node, std::move(pull)});
+}
+
+void SnapshotSender::send_rows(ConnectionId to, wire::StateRows rows) {
+  rows.has_format_2 = group_.has_format_2();
+  replicator_.send(to, std::move(rows));
+}
+
 void SnapshotSender::run(LazyFree& garbage, Now now) {
   release_idle(now);
   if (!old_files_.empty()) {
     garbage.add(std::exchange(old_files_, {}), LazyFree::many);
   }
-  for (auto& question : replicator_.take_state_questions()) {
+  for (auto& question : std::exchange(questions_, {})) {
     answer(std::move(question), now);
   }
 }
 
-void SnapshotSender::answer(Replicator::StateQuestion question, Now now) {
+void SnapshotSender::answer(Question question, Now now) {
   if (store_.known_damage().any() && !mutant("damage_spreads")) {
     refuse(question);
     return;
@@ -123,7 +135,7 @@ void SnapshotSender::answer(Replicator::StateQuestion question, Now now) {
   } else if (question.pull.accepts_files && store_.has_room_to_grow(0)) {
     job.file_copy_bytes = config_.file_copy_bytes;
     const Link* const link = replicator_.link_to(question.node);
-    job.peer_has_key_rows = link != nullptr && has_key_rows(link->key_rows);
+    job.peer_has_key_rows = link != nullptr && has_key_rows(link->features.key_rows);
   }
   nodes_with_job_.insert(question.node);
   auto rows = job.only;
@@ -133,15 +145,15 @@ void SnapshotSender::answer(Replicator::StateQuestion question, Now now) {
   pending_.want_tick();  // the present tick has started its jobs already
 }
 
-void SnapshotSender::refuse(const Replicator::StateQuestion& question) {
+void SnapshotSender::refuse(const Question& question) {
   wire::StateRows gone;
   gone.after = question.pull.after;
   gone.salt = question.pull.salt;
-  replicator_.answer_state(question.from, std::move(gone));
+  send_rows(question.from, std::move(gone));
 }
 
-void SnapshotSender::send(const Replicator::StateQuestion& question,
-                          std::shared_ptr<const RowNumbers> only, SnapshotJobDone done, Now now) {
+void SnapshotSender::send(const Question& question, std::shared_ptr<const RowNumbers> only,
+                          SnapshotJobDone done, Now now) {
   nodes_with_job_.erase(question.node);
   if (done.error || done.rows.size() > most_answer_bytes) {
     pending_.report(Severity::error,
@@ -168,16 +180,16 @@ void SnapshotSender::send(const Replicator::StateQuestion& question,
     lent->second.has_sent_all = done.next_cursor.empty();
   }
   bytes_sent_ += done.rows.size() + done.symbols.size();
-  replicator_.tell_new_clocks(question.from, now);
-  replicator_.answer_state(question.from, {.cut = id,
-                                           .after = question.pull.after,
-                                           .about = std::move(done.about),
-                                           .symbols = std::move(done.symbols),
-                                           .rows = std::move(done.rows),
-                                           .complete = done.next_cursor.empty(),
-                                           .ends = std::move(ends),
-                                           .salt = question.pull.salt,
-                                           .has_files = done.files != nullptr});
+  replicator_.heartbeats().send_new_clocks(question.from, now);
+  send_rows(question.from, {.cut = id,
+                            .after = question.pull.after,
+                            .about = std::move(done.about),
+                            .symbols = std::move(done.symbols),
+                            .rows = std::move(done.rows),
+                            .complete = done.next_cursor.empty(),
+                            .ends = std::move(ends),
+                            .salt = question.pull.salt,
+                            .has_files = done.files != nullptr});
 }
 
 std::uint64_t SnapshotSender::needed_position(std::uint64_t most_log_bytes) {

@@ -25,11 +25,12 @@ namespace starling::replica {
 // Runs on: main thread.
 class SnapshotSender {
  public:
-  // `process`: Origin::start of this process. The ids of snapshots count up from it.
-  SnapshotSender(std::uint64_t process, const Store& store, const Config& config,
+  SnapshotSender(const Group& group, const Store& store, const Config& config,
                  const SealedOrigins& ends, Replicator& replicator, SnapshotQueue& jobs,
                  PendingEffects& pending);
 
+  // Queues a request for the next `run`. It replaces an earlier one of the same connection.
+  void received(const Link& from, wire::StatePull pull);
   // Answers the requests of peers, and releases snapshots that no peer reads any more.
   void run(LazyFree& garbage, Now now);
   void end_all();
@@ -41,6 +42,11 @@ class SnapshotSender {
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_sent_; }
 
  private:
+  struct Question {
+    ConnectionId from = 0;
+    std::uint64_t node = 0;
+    wire::StatePull pull;
+  };
   struct LentSnapshot {
     // The peer reads one of these two. Files are released early, and then both are null.
     std::shared_ptr<const Snapshot> snapshot;
@@ -57,11 +63,13 @@ class SnapshotSender {
   [[nodiscard]] bool has_entries_of(std::uint64_t node, const LentSnapshot& lent) const;
   void release_idle(Now now);
   void release_files(LentSnapshot& lent);
-  void answer(Replicator::StateQuestion question, Now now);
-  void refuse(const Replicator::StateQuestion& question);
-  void send(const Replicator::StateQuestion& question, std::shared_ptr<const RowNumbers> only,
-            SnapshotJobDone done, Now now);
+  void answer(Question question, Now now);
+  void send_rows(ConnectionId to, wire::StateRows rows);
+  void refuse(const Question& question);
+  void send(const Question& question, std::shared_ptr<const RowNumbers> only, SnapshotJobDone done,
+            Now now);
 
+  const Group& group_;
   const Store& store_;
   const Config& config_;
   const SealedOrigins& ends_;
@@ -71,7 +79,8 @@ class SnapshotSender {
 
   std::map<std::uint64_t, LentSnapshot> lent_;                // by the node that reads it
   std::vector<std::shared_ptr<const StateFiles>> old_files_;  // for another thread to delete
-  std::uint64_t last_id_;
+  std::vector<Question> questions_;
+  std::uint64_t last_id_;  // of a snapshot; counts up from Origin::start of this process
   std::set<std::uint64_t> nodes_with_job_;  // peers for which a job reads rows
   std::uint64_t bytes_sent_ = 0;
 };

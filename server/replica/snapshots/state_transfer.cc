@@ -164,7 +164,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
       repair_source_ != 0 && repair_source_ != transfer_->node) {
     end();
   }
-  if (!replicator_.refused_for_good().empty()) {
+  if (!replicator_.connections().refused_for_good().empty()) {
     if (transfer_ != nullptr) {
       end();  // the state stays as it is, for salvage
     }
@@ -249,7 +249,7 @@ void StateTransfer::start_job(Effects& effects) {
 }
 
 void StateTransfer::begin(Now now) {
-  const auto& sources = replicator_.state_sources();
+  const auto& sources = replicator_.puller().state_sources();
   if (sources.empty() || readiness_.stopping() || !store_.has_room(0)) {
     return;
   }
@@ -364,18 +364,19 @@ void StateTransfer::ask_for_rows(Now now) {
   const std::uint64_t again_us = transfer.asked_us + ask_rows_again_us;
   const bool is_overdue =
       now.monotonic_us >= again_us &&
-      (!source->round_trip.is_under_way(again_us) || mutant("rows_asked_early"));
+      (!source->timing.round_trip.is_under_way(again_us) || mutant("rows_asked_early"));
   if (transfer.asked_us == 0 || is_overdue) {
     transfer.asked_us = now.monotonic_us;
-    replicator_.pull_state(*source,
-                           {transfer.snapshot, transfer.after, transfer.symbols, transfer.salt,
-                            transfer.after.empty() ? transfer.only : "", accepts_files()});
+    replicator_.send(
+        source->connection,
+        wire::StatePull{transfer.snapshot, transfer.after, transfer.symbols, transfer.salt,
+                        transfer.after.empty() ? transfer.only : "", accepts_files()});
   }
 }
 
 void StateTransfer::take_rows(Now now) {
   Transfer& transfer = *transfer_;
-  auto came = replicator_.take_state_rows();
+  auto came = std::exchange(received_, std::nullopt);
   if (!came || came->node != transfer.node || came->slice.after != transfer.after) {
     return;
   }
@@ -448,7 +449,8 @@ void StateTransfer::job_done(StateJobDone done, Now now) {
   Transfer& transfer = *transfer_;
   if (done.error) {
     if (done.comparison != nullptr && done.comparison->broken_key()) {
-      replicator_.expel(transfer.node, wrote_strong_key(*done.comparison->broken_key()), now);
+      replicator_.admission().expel(transfer.node, wrote_strong_key(*done.comparison->broken_key()),
+                                    now);
     }
     give_up(done.error->message, now);
     return;
@@ -542,7 +544,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
       }
     }
   }
-  replicator_.raise_floor(leapt);
+  replicator_.progress().raise_floor(leapt);
   group_.pause_peers(false);
   finished_ = true;
   checkpoints_.request_now();  // it shortens the replay of the next start

@@ -50,6 +50,10 @@ class StateTransfer {
 
   // Begins a transfer or does its next step. `in_turns`: long commands are running.
   void run(bool in_turns, Effects& effects, Now now);
+  // Keeps a slice for the next `run`.
+  void received(const Link& from, wire::StateRows slice) {
+    received_ = {from.node, std::move(slice)};
+  }
   void job_done(StateJobDone done, Now now);
   // See Replica::install_state.
   [[nodiscard]] StoreResult<bool> install(Now now);
@@ -126,6 +130,11 @@ class StateTransfer {
   bool source_changed_ = false;  // and not stored yet
   bool owes_announcement_ = false;
   std::shared_ptr<const CopyPlace> copy_place_;  // where a replacement joins our log
+  struct ReceivedRows {
+    std::uint64_t node = 0;
+    wire::StateRows slice;
+  };
+  std::optional<ReceivedRows> received_;  // the latest; only one slice is requested at a time
   std::string failure_;
 };
 

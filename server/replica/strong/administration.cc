@@ -59,7 +59,7 @@ std::expected<Administration::Voters, wire::Error> Administration::voters_named(
   }
   Voters voters;
   for (const std::string& name : names) {
-    const auto node = replicator_.ready_member_named(name);
+    const auto node = replicator_.membership().ready_member_named(name);
     if (!node) {
       return std::unexpected(not_yet_possible(node.error()));
     }
@@ -87,7 +87,7 @@ std::string Administration::missing_member(const Voters& except) const {
       return "this needs every member, and " + member.name +
              " is unreachable; start it, or run `kvctl forget " + member.name + "`";
     }
-    if (!link->has_strong_keys) {
+    if (!link->features.has_strong_keys) {
       return "this needs every member, and the program of " + member.name +
              " has no strong keys; upgrade it";
     }
@@ -148,8 +148,8 @@ wire::Result Administration::begin_origin(strong::Settings settings, Now now) {
 // The new shard gets as many voters as its parent has, if it has enough members.
 void Administration::follow_split(Now now) {
   if (!group_.has_lost_voters() || group_.shard().plan() != nullptr ||
-      !replicator_.is_first_ready_member() || !replicator_.all_members_have_parted() ||
-      !group_.has_room(0)) {
+      !replicator_.membership().is_first_ready_member() ||
+      !replicator_.membership().all_members_have_parted() || !group_.has_room(0)) {
     return;
   }
   strong::Settings settings = *group_.strong().settings();
@@ -196,8 +196,8 @@ wire::Result Administration::accept_loss(Voters voters, Now now) {
   settings.voters = std::move(voters);
   wire::Result result = begin_origin(std::move(settings), now);
   if (std::holds_alternative<wire::Ok>(result)) {
-    if (std::string problem = replicator_.forget(forgotten, /*force=*/true); !problem.empty()) {
-      return not_yet_possible(std::move(problem));
+    if (auto removed = replicator_.removal().forget(forgotten, /*force=*/true); !removed) {
+      return not_yet_possible(std::move(removed.error()));
     }
   }
   return result;
@@ -276,7 +276,7 @@ void Administration::receive(std::uint64_t from, strong::Confirmation confirmati
 
 std::string Administration::obstacle() const {
   const std::string problem = missing_member();
-  return problem.empty() ? replicator_.missing_seals() : problem;
+  return problem.empty() ? replicator_.sealer().missing_seals() : problem;
 }
 
 bool Administration::is_confirmed() const {

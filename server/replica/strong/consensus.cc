@@ -187,7 +187,7 @@ void Consensus::send(strong::RaftSend send, Now now) {
       batch_bytes(append) > large_batch_bytes) {
     LargeAppend& last = large_appends_[send.to];
     if (last.connection == link->connection && last.index >= append->previous.index &&
-        link->round_trip.is_under_way(last.sent_us)) {
+        link->timing.round_trip.is_under_way(last.sent_us)) {
       append->entry.reset();
     } else {
       last = {link->connection, append->previous.index, now.monotonic_us};

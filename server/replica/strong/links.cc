@@ -17,13 +17,13 @@ void StrongLinks::send(ConnectionId to, strong::Message message) {
       std::ranges::count(current_members(), to) == 0) {
     call->options = {};
   }
-  replicator_.send_strong(to, strong::encode(message));
+  replicator_.send(to, wire::Strong{strong::encode(message)});
 }
 
 std::vector<ConnectionId> StrongLinks::current_members() const {
   std::vector<ConnectionId> current;
   for (const Link* link : replicator_.links()) {
-    if (link->feature_level >= wire::call_options_feature) {
+    if (link->features.level >= wire::call_options_feature) {
       current.push_back(link->connection);
     }
   }
@@ -47,9 +47,13 @@ void StrongLinks::send_to_all(const strong::Message& message) {
   send(own_connection, message);
 }
 
+void StrongLinks::received(const Link& from, wire::Strong message) {
+  from_peers_.push_back({from.connection, from.origin, std::move(message.bytes)});
+}
+
 std::vector<StrongLinks::Received> StrongLinks::take() {
   std::vector<Received> all = std::exchange(own_, {});
-  for (const auto& [connection, sender, bytes] : replicator_.take_strong()) {
+  for (const auto& [connection, sender, bytes] : std::exchange(from_peers_, {})) {
     if (auto message = strong::decode<strong::Message>(bytes)) {
       all.push_back({connection, sender, std::move(*message)});
     }

@@ -51,17 +51,17 @@ void RollbackCheck::note(const Origin& voter, const strong::VoterPosition& posit
 
 void RollbackCheck::check(ConnectionId from, const strong::VoterHistory& history,
                           const std::optional<strong::VoterPosition>& start) {
-  if (!start || !replicator_.refused_for_good().empty() ||
+  if (!start || !replicator_.connections().refused_for_good().empty() ||
       (history.position <= *start && history.durable.leq(applied_at_start_))) {
     return;
   }
   const std::string witness = replicator_.name_of(from);
-  replicator_.refuse_for_good(
+  replicator_.connections().refuse_for_good(
       "it is a voter of strong keys on an old copy of its directory: " +
       (witness.empty() ? "a member" : witness) +
       " has seen votes or writes of it that the copy lacks. Replace the voter with `kvctl strong "
       "voters`, and forget it");
-  pending_.report(Severity::error, replicator_.refused_for_good());
+  pending_.report(Severity::error, replicator_.connections().refused_for_good());
 }
 
 }  // namespace starling::replica

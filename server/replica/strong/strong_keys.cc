@@ -99,7 +99,7 @@ void StrongKeys::run(Effects& effects, Now now) {
   replicator_.channels().heard({group_.strong().take_messages()});
   // The other voters and the leader wait for our own entries.
   if (batches_.end_tick(now)) {
-    replicator_.hurry();
+    replicator_.pusher().hurry();
   }
   consensus_.check_progress(batches_.is_stalled() || !group_.has_room_to_grow(0), now);
   if (batches_.is_stopping() && batches_.is_idle() && !mutant("leader_just_stops")) {
@@ -108,7 +108,7 @@ void StrongKeys::run(Effects& effects, Now now) {
   send_heartbeats(effects, now);
   receive(now);
   if (forwarder_.send(now)) {
-    replicator_.hurry();
+    replicator_.pusher().hurry();
   }
   receive(now);
   calls_.update(batches_.is_stopping() ? std::nullopt : consensus_.leadership(), now);

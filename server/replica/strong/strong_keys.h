@@ -47,7 +47,7 @@ class StrongKeys {
   // -- the tick --
   // Call it before the record is taken.
   void end_tick(Effects& effects, Now now) {
-    if (group_.strong().settings() != nullptr || replicator_.has_strong()) {
+    if (group_.strong().settings() != nullptr || links_.has_peer_messages()) {
       run(effects, now);
     }
   }

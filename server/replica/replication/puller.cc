@@ -1,23 +1,33 @@
-// Incoming entries: receives pushes, and pulls entries that nobody pushes. If no log has the
-// missing entries, finds peers for a state transfer (R7.1).
+#include "server/replica/replication/puller.h"
+
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/replication/replicator.h"
 
 namespace starling::replica {
 
-void Replicator::on(Link& link, wire::Push& message, Now now) {
-  link.received_bytes += message.run.entries.size() * (mutant("received_twice") ? 2 : 1);
+Puller::Puller(Group& group, const Config& config, const OwnStatus& own, LinkTable& links,
+               PeerOutbox& outbox, Sealer& sealer, PeerAdmission& admission)
+    : group_(group),
+      config_(config),
+      own_(own),
+      links_(links),
+      outbox_(outbox),
+      sealer_(sealer),
+      admission_(admission) {}
+
+void Puller::on_push(Link& link, wire::Push& message, Now now) {
+  link.inflow.received_bytes += message.run.entries.size() * (mutant("received_twice") ? 2 : 1);
   if (!message.ack_may_wait) {
-    link.ack_due = true;
-  } else if (!link.late_ack_us) {
+    link.inflow.ack_due = true;
+  } else if (!link.inflow.late_ack_us) {
     constexpr std::uint64_t ack_delay_us = 5000;
-    link.late_ack_us = now.monotonic_us + ack_delay_us;
+    link.inflow.late_ack_us = now.monotonic_us + ack_delay_us;
   }
-  wants_tick_ = true;
+  outbox_.want_tick();
   if (message.has_format_2) {
     group_.note_format_2();
   }
@@ -28,7 +38,7 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
   if (origin == group_.self()) {
     return;  // this node has all of its own entries
   }
-  if (!promises_.allows({origin, message.run.last})) {
+  if (!sealer_.promises().allows({origin, message.run.last})) {
     return;  // this node has promised to accept no more of this origin (R8.1)
   }
   if (!group_.has_room(message.run.entries.size())) {
@@ -36,9 +46,10 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
   }
   const Group::Admitted admitted = group_.admit(std::move(message.run), group_.stamp_ms(now));
   if (admitted.admission == Group::Admission::stalled) {
-    event(Severity::error, "entries from " + link.name + " are not accepted: " + admitted.problem);
+    outbox_.report(Severity::error,
+                   "entries from " + link.name + " are not accepted: " + admitted.problem);
     if (admitted.breaks_rule && origin.node == link.node) {
-      expel(link.node, admitted.problem, now);
+      admission_.expel(link.node, admitted.problem, now);
     }
     return;
   }
@@ -51,8 +62,8 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
     pull.asked_us = 0;
     pull.lacking_since_us = 0;
     pull.is_answered = true;
-    pull.n_then = group_.applied().at(origin);
-    pull_missing_us_ = 0;
+    pull.last_applied = group_.applied().at(origin);
+    next_search_us_ = 0;
   } else if (const auto pull = pulls_.find(origin); message.answers_pull && pull != pulls_.end()) {
     // The answer waits for entries of other origins. The peer may have ignored the pulls of those
     // origins while this answer was in flight. Restart the timeout of this pull, so that those
@@ -63,43 +74,43 @@ void Replicator::on(Link& link, wire::Push& message, Now now) {
 }
 
 // The log of this peer begins too late. The next peer is asked at once.
-void Replicator::on(Link& link, const wire::PullNack& message, Now now) {
+void Puller::on_pull_nack(Link& link, const wire::PullNack& message, Now now) {
   has_answered(link, message.origin, now);
   const auto pull = pulls_.find(message.origin);
   if (pull != pulls_.end() && message.floor > group_.applied().at(message.origin)) {
     pull->second.refused.insert(link.connection);
     pull->second.asked_us = 0;
     pull->second.lacking_since_us = 0;
-    pull_missing_us_ = 0;
-    wants_tick_ = true;
+    next_search_us_ = 0;
+    outbox_.want_tick();
   }
 }
 
 // Pulls missing entries from the peers that have them, in turn. A push gets the time to bring them
 // first. Most missing entries are already on their way. So the search runs no more often than
 // `pull_pause_us`, the shortest time after which anything is pulled.
-void Replicator::pull_missing(Now now) {
-  if (mutant("no_pull") || full_ || !group_.has_room(0)) {
+void Puller::pull_missing(Now now) {
+  if (mutant("no_pull") || own_.is_full || !group_.has_room(0)) {
     state_sources_.clear();
     return;  // new entries would be dropped
   }
-  if (std::ranges::none_of(links_, [](const auto& one) { return one.second.may_offer; })) {
+  if (std::ranges::none_of(links_, [](const auto& one) { return one.second.inflow.may_offer; })) {
     state_sources_.clear();
     pulls_.clear();
     return;
   }
-  if (now.monotonic_us < pull_missing_us_) {
-    due(pull_missing_us_);
+  if (now.monotonic_us < next_search_us_) {
+    outbox_.wake_at(next_search_us_);
     return;
   }
-  pull_missing_us_ = now.monotonic_us + pull_pause_us();
+  next_search_us_ = now.monotonic_us + pull_pause_us();
   state_sources_.clear();
   auto [sources, offered] = find_offers(now);
   if (const auto links = beyond_logs(offered); !links.empty()) {
     note_state_sources(links);
     return;
   }
-  pass_over_waiting(sources);
+  skip_waiting_origins(sources);
   // A peer may answer only the first of several pulls. So each round begins with another origin.
   // Otherwise the origin for which all others wait might never come (seed 3116).
   const auto first =
@@ -115,11 +126,25 @@ void Replicator::pull_missing(Now now) {
   pull_round_ += asked ? 1 : 0;
 }
 
-Replicator::Offers Replicator::find_offers(Now now) {
+std::vector<std::string> Puller::stalls() const {
+  std::vector<std::string> found;
+  for (const auto& [origin, problem] : group_.stalled()) {
+    const Dot next{origin, group_.applied().at(origin) + 1};
+    if (std::ranges::any_of(links_, [&](const auto& link) {
+          return link.second.greeted && link.second.applied.covers(next);
+        })) {
+      found.push_back("entries of node " + std::to_string(origin.node) +
+                      " are not accepted: " + problem);
+    }
+  }
+  return found;
+}
+
+Puller::Offers Puller::find_offers(Now now) {
   Offers offers;
   for (auto& [connection, link] : links_) {
-    link.may_offer = link.may_offer && !link.applied.leq(group_.applied());
-    if (!link.greeted || !link.may_offer) {
+    link.inflow.may_offer = link.inflow.may_offer && !link.applied.leq(group_.applied());
+    if (!link.greeted || !link.inflow.may_offer) {
       continue;
     }
     for (const auto& c : link.applied.components()) {
@@ -127,10 +152,10 @@ Replicator::Offers Replicator::find_offers(Now now) {
         continue;
       }
       offers.origins.insert(c.origin);
-      if (promises_.allows({c.origin, c.n})) {
+      if (sealer_.promises().allows({c.origin, c.n})) {
         offers.sources[c.origin].push_back(&link);
       } else if (!mutant("closed_for_good")) {
-        ask_for_more(link, c.origin, now);
+        sealer_.ask_for_more(link, c.origin, now);
       }
     }
   }
@@ -142,30 +167,30 @@ Replicator::Offers Replicator::find_offers(Now now) {
 // Exception: the earlier origin itself waits for dependencies. Then pull the later one as well,
 // because it may have them. Two processes on copies of one data directory write such entries
 // (scenario copied_directory).
-void Replicator::pass_over_waiting(Sources& sources) {
+void Puller::skip_waiting_origins(Sources& sources) {
   std::optional<std::uint64_t> lacking_node;
   std::set<Origin> in_buffer;  // the rest of an answer may be on its way, so its pull stays
   std::erase_if(sources, [&](const auto& source) {
     const Origin& origin = source.first;
     const bool later = lacking_node == origin.node;
-    const bool lies_here = group_.held().holds(origin, group_.applied().at(origin) + 1);
+    const bool is_held = group_.held().holds(origin, group_.applied().at(origin) + 1);
     const auto pull = pulls_.find(origin);
     const bool must_retry = pull != pulls_.end() && pull->second.must_retry;
-    const bool waits = lies_here || (must_retry && !mutant("vain_pull_first"));
+    const bool waits = is_held || (must_retry && !mutant("vain_pull_first"));
     if (!group_.stalled().contains(origin) && (!waits || mutant("later_origin_last"))) {
       lacking_node = origin.node;
     }
-    if (lies_here) {
+    if (is_held) {
       in_buffer.insert(origin);
     }
-    return later || lies_here;
+    return later || is_held;
   });
   std::erase_if(pulls_, [&](const auto& pull) {
     return !sources.contains(pull.first) && !in_buffer.contains(pull.first);
   });
 }
 
-std::vector<Link*> Replicator::beyond_logs(const std::set<Origin>& offered) {
+std::vector<Link*> Puller::beyond_logs(const std::set<Origin>& offered) {
   const VersionVector& applied = group_.applied();
   const auto with = [&](const VersionVector& seen) {
     std::vector<Link*> links;
@@ -197,11 +222,11 @@ std::vector<Link*> Replicator::beyond_logs(const std::set<Origin>& offered) {
 }
 
 // Pulls from one of `links`, which all have more of this origin. Returns true if a pull was sent.
-bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) {
+bool Puller::pull(const Origin& origin, std::vector<Link*>& links, Now now) {
   const std::uint64_t n = group_.applied().at(origin);
   PullState& pull = note_progress(origin, links, now);
   const auto has_refused = [&](const Link* link) {
-    return pull.refused.contains(link->connection) || link->floor.at(origin) > n;
+    return pull.refused.contains(link->connection) || link->inflow.floor.at(origin) > n;
   };
   if (std::ranges::all_of(links, has_refused)) {
     note_state_sources(links);
@@ -209,45 +234,45 @@ bool Replicator::pull(const Origin& origin, std::vector<Link*>& links, Now now) 
   }
   std::erase_if(links, has_refused);
   if (const std::uint64_t due_us = pull_due_us(origin, pull, links); now.monotonic_us < due_us) {
-    due(due_us);
+    outbox_.wake_at(due_us);
     return false;
   }
   // On a slow link, a second answer would only queue up behind the first (scenario
   // pull_over_narrow_link).
   std::erase_if(links, [&](const Link* link) {
     const auto awaited = pull.awaited_us.find(link->connection);
-    return awaited != pull.awaited_us.end() && link->round_trip.is_under_way(awaited->second) &&
-           !mutant("pull_repeated_early");
+    return awaited != pull.awaited_us.end() &&
+           link->timing.round_trip.is_under_way(awaited->second) && !mutant("pull_repeated_early");
   });
   if (links.empty()) {
     return false;  // the next message of one of them brings a tick
   }
   if (const auto silent = links_.find(pull.asked); silent != links_.end()) {
-    silent->second.breaker.missed(now.monotonic_us);
+    silent->second.inflow.breaker.missed(now.monotonic_us);
   }
   pull.must_retry = pull.asked_us != 0;
   pull.is_answered = false;
   pull.asked_us = now.monotonic_us;
-  due(pull.asked_us + pull_timeout_us());
+  outbox_.wake_at(pull.asked_us + pull_timeout_us());
   ask(origin, pull, links, now);
   return true;
 }
 
 // True if the peer is the writer of the origin, and will bring its next entry. It repeats a push
 // only after a second, so this node does not wait for a dropped run.
-bool Replicator::pushes_next(const Link& link, const Origin& origin) const {
+bool Puller::pushes_next(const Link& link, const Origin& origin) const {
   return link.origin == origin &&
          !group_.held().has_dropped(origin, group_.applied().at(origin) + 1);
 }
 
-// Returns the state of the pull, updated for the entries that have arrived since the last look.
-Replicator::PullState& Replicator::note_progress(const Origin& origin,
-                                                 const std::vector<Link*>& links, Now now) {
+// Returns the state of the pull, updated for the entries that have arrived since the last search.
+Puller::PullState& Puller::note_progress(const Origin& origin, const std::vector<Link*>& links,
+                                         Now now) {
   const std::uint64_t n = group_.applied().at(origin);
   const bool fresh = !pulls_.contains(origin);
   PullState& pull = pulls_[origin];
   const bool is_due = can_use_more(origin, pull);
-  if (fresh || n != pull.n_then) {
+  if (fresh || n != pull.last_applied) {
     pull.refused.clear();
     // Entries of this origin are arriving. Restart the timeout, because another pull would bring
     // the same bytes twice.
@@ -263,75 +288,60 @@ Replicator::PullState& Replicator::note_progress(const Origin& origin,
     pull.asked_us = 0;
     pull.lacking_since_us = 0;
   }
-  pull.n_then = n;
+  pull.last_applied = n;
   return pull;
 }
 
 // A connected process pushes its own entries, so the push gets time. Nobody pushes the entries of
 // other origins, so they are pulled sooner. A second pull waits for the timeout of the first.
-std::uint64_t Replicator::pull_due_us(const Origin& origin, const PullState& pull,
-                                      const std::vector<Link*>& links) const {
+std::uint64_t Puller::pull_due_us(const Origin& origin, const PullState& pull,
+                                  const std::vector<Link*>& links) const {
   const bool is_pushed =
       std::ranges::any_of(links, [&](const Link* link) { return pushes_next(*link, origin); });
-  const std::uint64_t wait_us = is_pushed ? 2 * heartbeat_us() : pull_pause_us();
+  const std::uint64_t wait_us = is_pushed ? 2 * heartbeat_us(config_) : pull_pause_us();
   return std::max(pull.lacking_since_us == 0 ? 0 : pull.lacking_since_us + wait_us,
                   pull.asked_us == 0 ? 0 : pull.asked_us + pull_timeout_us());
 }
 
 // True if the last answer is complete, and another one would be of use now: the node has applied
 // the part that it could hold, or has got the dependencies of the part that it dropped.
-bool Replicator::can_use_more(const Origin& origin, const PullState& pull) const {
+bool Puller::can_use_more(const Origin& origin, const PullState& pull) const {
   if (!pull.is_answered || mutant("pull_awaits_timeout")) {
     return false;
   }
   const auto awaited = group_.awaited().find(origin);
   return awaited != group_.awaited().end() ? awaited->second.leq(group_.applied())
-                                           : group_.applied().at(origin) != pull.n_then;
+                                           : group_.applied().at(origin) != pull.last_applied;
 }
 
 // Asks a peer that answers in time, if there is one. The other peers cost no time then: one that is
 // due for a probe gets the same pull in addition.
-void Replicator::ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links,
-                     Now now) {
+void Puller::ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links, Now now) {
   const std::uint64_t n = group_.applied().at(origin);
-  const auto say_pull = [&](Link& link) {
-    if (link.breaker.wants_probe(now.monotonic_us)) {
-      link.breaker.probe(now.monotonic_us, pull_timeout_us());
+  const auto send_pull = [&](Link& link) {
+    if (link.inflow.breaker.wants_probe(now.monotonic_us)) {
+      link.inflow.breaker.probe(now.monotonic_us, pull_timeout_us());
     }
     pull.awaited_us[link.connection] = now.monotonic_us;
-    say(link.connection, wire::Pull{origin, n, link.applied.at(origin)});
+    outbox_.send(link.connection, wire::Pull{origin, n, link.applied.at(origin)});
   };
   std::vector<Link*> quick = links;
   if (!mutant("breaker_ignored")) {
-    std::erase_if(quick, [](Link* link) { return !link->breaker.is_closed(); });
+    std::erase_if(quick, [](Link* link) { return !link->inflow.breaker.is_closed(); });
   }
   const std::vector<Link*>& candidates = quick.empty() ? links : quick;
-  Link& chosen = *candidates[pull.turn++ % candidates.size()];
+  Link& chosen = *candidates[pull.next_peer++ % candidates.size()];
   pull.asked = chosen.connection;
-  say_pull(chosen);
+  send_pull(chosen);
   for (Link* link : links) {
-    if (link != &chosen && link->breaker.wants_probe(now.monotonic_us)) {
-      say_pull(*link);
+    if (link != &chosen && link->inflow.breaker.wants_probe(now.monotonic_us)) {
+      send_pull(*link);
     }
   }
 }
 
-std::vector<std::string> Replicator::stalls() const {
-  std::vector<std::string> found;
-  for (const auto& [origin, problem] : group_.stalled()) {
-    const Dot next{origin, group_.applied().at(origin) + 1};
-    if (std::ranges::any_of(links_, [&](const auto& link) {
-          return link.second.greeted && link.second.applied.covers(next);
-        })) {
-      found.push_back("entries of node " + std::to_string(origin.node) +
-                      " are not accepted: " + problem);
-    }
-  }
-  return found;
-}
-
-void Replicator::has_answered(Link& link, const Origin& origin, Now now) {
-  link.breaker.answered(now.monotonic_us);
+void Puller::has_answered(Link& link, const Origin& origin, Now now) {
+  link.inflow.breaker.answered(now.monotonic_us);
   const auto pull = pulls_.find(origin);
   if (pull == pulls_.end()) {
     return;
@@ -342,7 +352,7 @@ void Replicator::has_answered(Link& link, const Origin& origin, Now now) {
   }
 }
 
-void Replicator::note_state_sources(const std::vector<Link*>& links) {
+void Puller::note_state_sources(const std::vector<Link*>& links) {
   std::vector<const Link*> sources(links.begin(), links.end());
   std::ranges::stable_sort(sources, std::ranges::greater(), [&](const Link* link) {
     return missing_ops(link->applied, group_.applied());
@@ -350,21 +360,6 @@ void Replicator::note_state_sources(const std::vector<Link*>& links) {
   state_sources_.clear();
   for (const Link* link : sources) {
     state_sources_.push_back(link->node);
-  }
-}
-
-std::optional<Replicator::StateRowsOf> Replicator::take_state_rows() {
-  return std::exchange(state_rows_, std::nullopt);
-}
-
-std::vector<Replicator::StateQuestion> Replicator::take_state_questions() {
-  return std::exchange(state_questions_, {});
-}
-
-void Replicator::answer_state(ConnectionId to, wire::StateRows slice) {
-  if (links_.contains(to)) {
-    slice.has_format_2 = group_.has_format_2();
-    say(to, std::move(slice));
   }
 }
 

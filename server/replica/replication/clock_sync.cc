@@ -1,0 +1,130 @@
+#include "server/replica/replication/clock_sync.h"
+
+#include <algorithm>
+
+#include "crdt/mutants.h"
+
+namespace starling::replica {
+
+ClockSync::ClockSync(Group& group, const OwnStatus& own, const LinkTable& links,
+                     const Members& members)
+    : group_(group), own_(own), links_(links), members_(members) {}
+
+void ClockSync::note_clocks(Link& link, Clocks heard, Now now) {
+  DeadlineClocks& clocks = group_.deadline_clocks();
+  const auto note = [&](PeerClock& clock, std::uint64_t clock_ms) {
+    clock.heard(clocks.ahead_ms(std::min(clock_ms, DeadlineClocks::latest_ms), now),
+                mutant("late_heartbeat_sets_clock") ? 0 : heard.delay_us, now.monotonic_us);
+    return clock.ahead_ms();
+  };
+  link.timing.clock_skew_ms =
+      note(link.timing.wall_clock, heard.wall_ms) - clocks.ahead_ms(now.unix_ms, now);
+  update_cluster_time(now);
+  const auto deadline_ms = static_cast<std::uint64_t>(
+      clocks.now_ms(now) + note(link.timing.deadline_clock, heard.deadline_ms));
+  clocks.heard(link.origin, deadline_ms, now);
+  // The other clocks have run on while the message was late.
+  for (wire::ProcessClock& other : heard.others) {
+    other.clock_ms += deadline_ms - std::min(heard.deadline_ms, deadline_ms);
+  }
+  clocks.told(heard.others, now);
+  heard_clocks_.insert(link.node);
+}
+
+// The member stamps whatever it writes after this heartbeat with a later time.
+void ClockSync::note_horizon(const Link& link, Hlc hlc) {
+  if (members_.find(link.node) == nullptr) {
+    return;
+  }
+  Horizon& horizon = horizons_[link.node];
+  if (!horizon.needs.leq(group_.applied())) {
+    return;
+  }
+  horizon.reached = std::max(horizon.reached, horizon.next);
+  horizon.next = hlc;
+  horizon.needs = {};
+  for (const auto& c : link.applied.components()) {
+    if (c.origin.node == link.node) {
+      horizon.needs.advance({c.origin, c.n});
+    }
+  }
+}
+
+// The wall clock of the cluster is the lower median of all wall clocks that this node can see, its
+// own included. So one wrong clock does not change it. Of two clocks that differ, the earlier one
+// counts, because writes with a clock that is ahead win conflicts.
+// Example: the clocks of a, b and c show 12:00, 11:59 and 12:00. All three nodes stamp with 12:00.
+void ClockSync::update_cluster_time(Now now) {
+  DeadlineClocks& clocks = group_.deadline_clocks();
+  const std::int64_t own_ms = clocks.ahead_ms(now.unix_ms, now);
+  SmallVector<std::int64_t, 8> ahead_ms;
+  for (const auto& [connection, link] : links_) {
+    if (link.greeted) {
+      ahead_ms.push_back(link.timing.wall_clock.ahead_ms());
+    }
+  }
+  if (ahead_ms.empty()) {
+    if (heard_clocks_.empty()) {  // otherwise the last agreed time continues
+      clocks.agree(is_credible(own_ms, now) ? own_ms : 0);
+    }
+    return;
+  }
+  ahead_ms.push_back(own_ms);
+  const auto middle = ahead_ms.begin() + (ahead_ms.size() - 1) / 2;
+  std::nth_element(ahead_ms.begin(), middle, ahead_ms.end());
+  const auto [least, greatest] = std::ranges::minmax(ahead_ms);
+  clocks.agree(*middle, greatest - least);
+}
+
+// True once every member was heard, because any of them may be the only one that knows a clock.
+// After ten seconds the node stops waiting for them.
+bool ClockSync::knows_clocks(Now now) const {
+  constexpr std::uint64_t startup_timeout_us = 10 * second_us;
+  const bool just_begun = own_.first_tick_us == UINT64_MAX ||
+                          now.monotonic_us < own_.first_tick_us + startup_timeout_us;
+  const auto is_heard = [&](const wire::Member& member) {
+    return member.node == own_.node || member.state == wire::MemberState::left ||
+           heard_clocks_.contains(member.node);
+  };
+  return !just_begun || std::ranges::all_of(members_.all(), is_heard);
+}
+
+// All later entries of this node have a greater timestamp. Before the node has heard the clocks of
+// others, its own clock may be wrong, and the promise would keep it so.
+Hlc ClockSync::promised_time(Now now) {
+  if (const auto* open = group_.open_writes().oldest();
+      open != nullptr && !mutant("horizon_passes_script")) {
+    return open->promised;
+  }
+  const bool is_alone = members_.size() == 1 && links_.empty();
+  return is_alone || (!heard_clocks_.empty() && knows_clocks(now))
+             ? group_.clock().tick(group_.stamp_ms(now))
+             : group_.clock().last();
+}
+
+Hlc ClockSync::horizon(Now now) {
+  Hlc least = promised_time(now);
+  for (const wire::Member& member : members_.all()) {
+    if (member.node == own_.node || member.state != wire::MemberState::active) {
+      continue;
+    }
+    const auto known = horizons_.find(member.node);
+    if (known == horizons_.end()) {
+      return 0;
+    }
+    const Horizon& horizon = known->second;
+    least = std::min(least, horizon.needs.leq(group_.applied()) ? horizon.next : horizon.reached);
+  }
+  return least;
+}
+
+// Without another member to compare with, a wall clock that jumps more than an hour ahead while
+// this process runs is not believed. The exception is a clock that was not set before, and so
+// showed a time before 2025.
+bool ClockSync::is_credible(std::int64_t ahead_ms, Now now) const {
+  constexpr std::int64_t far_ms = 3'600'000;
+  return ahead_ms < far_ms ||
+         group_.deadline_clocks().now_ms(now) < static_cast<std::int64_t>(first_plausible_ms);
+}
+
+}  // namespace starling::replica
