@@ -141,25 +141,27 @@ starling_library(starling_replica
     replica/replication/sealed_origins.cc
     replica/replication/sealer.cc
     replica/replication/usage_exchange.cc
-    replica/state_machine/disk_format.cc
+    replica/state_machine/checkpoint_progress.cc
+    replica/state_machine/conflict_detector.cc
     replica/state_machine/data_size.cc
     replica/state_machine/data_survey.cc
+    replica/state_machine/disk_format.cc
+    replica/state_machine/entry_admission.cc
+    replica/state_machine/eviction_tracker.cc
     replica/state_machine/expiry.cc
-    replica/state_machine/volatile_keys.cc
+    replica/state_machine/feed_waits.cc
     replica/state_machine/group.cc
-    replica/state_machine/group_admission.cc
     replica/state_machine/group_apply.cc
     replica/state_machine/group_checkpoints.cc
-    replica/state_machine/group_conflicts.cc
-    replica/state_machine/group_events.cc
-    replica/state_machine/group_evictions.cc
-    replica/state_machine/group_json.cc
     replica/state_machine/group_recovery.cc
     replica/state_machine/group_shards.cc
     replica/state_machine/group_turns.cc
     replica/state_machine/hold_buffer.cc
+    replica/state_machine/json_conflicts.cc
     replica/state_machine/key_locks.cc
+    replica/state_machine/key_observers.cc
     replica/state_machine/log_index.cc
+    replica/state_machine/log_tail.cc
     replica/state_machine/orphan_sweep.cc
     replica/state_machine/record.cc
     replica/state_machine/removal_collector.cc
@@ -168,6 +170,7 @@ starling_library(starling_replica
     replica/state_machine/shard_state.cc
     replica/state_machine/strong_state.cc
     replica/state_machine/tracked_keys.cc
+    replica/state_machine/volatile_keys.cc
     replica/state_machine/watched_keys.cc
     replica/checkpoint_scheduler.cc
     replica/command_runner.cc
@@ -181,7 +184,6 @@ starling_library(starling_replica
     replica/snapshots/last_backup.cc
     replica/feed.cc
     replica/feed_cursor.cc
-    replica/state_machine/feed_waits.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/snapshots/preload.cc

@@ -34,7 +34,8 @@ CheckpointScheduler::CheckpointScheduler(const Store& store, Group& group,
       replicator_(replicator),
       config_(config),
       pending_(pending),
-      requested_(group.memtable().generations().any_undecided() || group.underived()),
+      requested_(group.memtable().generations().any_undecided() ||
+                 group.checkpoint_progress().lacks_derived_data()),
       started_full_(group.full()),
       retry_us_(first_retry_us) {}
 
@@ -77,7 +78,9 @@ bool CheckpointScheduler::is_behind() const {
 bool CheckpointScheduler::has_waste(Now now) {
   if (now.monotonic_us >= look_for_waste_us_) {
     look_for_waste_us_ = now.monotonic_us + 1'000'000;
-    has_waste_ = group_.has_tombstones() && group_.has_waste(replicator_.progress().stable());
+    has_waste_ =
+        group_.checkpoint_progress().has_tombstones() &&
+        group_.checkpoint_progress().can_delete_tombstones(replicator_.progress().stable());
   }
   return has_waste_;
 }

@@ -43,7 +43,7 @@ class Feed {
   // Advances an adopted cursor, by a bounded part of the log (R13.3).
   [[nodiscard]] std::expected<void, Refusal> read(FeedCursor& cursor, const FeedScope& scope,
                                                   const Visit& visit) const;
-  [[nodiscard]] FeedWaits& waits() { return group_.feed_waits(); }
+  [[nodiscard]] FeedWaits& waits() { return group_.observers().feed_waits(); }
 
  private:
   [[nodiscard]] const shard::Claim* claim() const;

@@ -102,19 +102,20 @@ void KeyEvictor::elect(Now now) {
 
 void KeyEvictor::adopt(const DataBound& bound) {
   if (bound.max_bytes == 0 || !size_.is_on() || bound.policy != bound_.policy) {
-    group_.adopt_policy(bound);
+    group_.evictions().set_bound(bound);
   }
   bound_ = bound;
   sample_ = {};
   victims_.clear();
   const bool ranks = is_lru(bound.policy) || is_lfu(bound.policy);
-  group_.key_uses().reserve(ranks ? std::min(bound.max_bytes, config_.memory_bytes) / 8 : 0);
-  group_.key_uses().rank_by_frequency(is_lfu(bound.policy));
+  group_.evictions().key_uses().reserve(ranks ? std::min(bound.max_bytes, config_.memory_bytes) / 8
+                                              : 0);
+  group_.evictions().key_uses().rank_by_frequency(is_lfu(bound.policy));
 }
 
 void KeyEvictor::share_uses(Now now) {
   constexpr std::uint64_t report_interval_us = 5'000;
-  KeyUses& uses = group_.key_uses();
+  KeyUses& uses = group_.evictions().key_uses();
   uses.expect_keys(static_cast<std::uint64_t>(size_.measured().keys));
   std::string report;
   if (uses.has_report() && (now.monotonic_us >= report_due_us_ || members_ == 1)) {
@@ -130,8 +131,8 @@ void KeyEvictor::share_uses(Now now) {
 
 // The evictor may be frozen, or have a full disk. It is late until its next eviction.
 void KeyEvictor::watch_evictor(Now now) {
-  const bool has_evicted =
-      std::exchange(peer_evictions_, group_.peer_evictions()) != group_.peer_evictions();
+  const bool has_evicted = std::exchange(peer_evictions_, group_.evictions().peer_evictions()) !=
+                           group_.evictions().peer_evictions();
   const bool is_awaited =
       evictor_ != group_.self().node && exceeds_limit() && exceeds_bound() && !is_full();
   if (has_evicted || !is_awaited || evictor_seen_us_ == 0) {
@@ -258,8 +259,8 @@ std::uint64_t KeyEvictor::rank_of(const MeasuredKey& key) {
   if (size_.is_written_in_bulk(key.hash)) {
     return std::numeric_limits<std::uint64_t>::max();
   }
-  if (group_.key_uses().is_on()) {
-    return group_.key_uses().rank(key.hash);
+  if (group_.evictions().key_uses().is_on()) {
+    return group_.evictions().key_uses().rank(key.hash);
   }
   if (bound_.policy == EvictionPolicy::volatile_ttl) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(key.deadline.value_or(0), 0));
@@ -275,7 +276,7 @@ bool KeyEvictor::is_still_evictable(Transaction& transaction, const ObjectKey& k
   const auto deadline =
       deadline_of(transaction.dotted(key, {CellKind::deadline, ""}), group_.memtable().offsets());
   return deadline.value_or(never_expires) > transaction.now_ms() &&
-         is_evictable(group_, bound_.policy, key, deadline);
+         group_.evictions().is_evictable(bound_.policy, key, deadline);
 }
 
 // Writes one entry. A delete would leave the concurrent writes of other members, without the rest
@@ -323,7 +324,8 @@ void KeyEvictor::allow_writes() {
 // ---------------------------------------------------------------- status
 
 DataView KeyEvictor::view() const {
-  DataView view{bound_, static_cast<std::uint64_t>(size_.estimate()), group_.evicted_keys()};
+  DataView view{bound_, static_cast<std::uint64_t>(size_.estimate()),
+                group_.evictions().evicted_keys()};
   if (const wire::Member* member = replicator_.members().find(evictor_);
       member != nullptr && size_.is_on() && bound_.policy != EvictionPolicy::noeviction) {
     view.evictor = member->name;

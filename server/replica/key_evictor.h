@@ -29,8 +29,8 @@ class KeyEvictor {
         replicator_(replicator),
         readiness_(readiness),
         pending_(pending),
-        size_(group.data_size()),
-        volatile_keys_(group.volatile_keys()),
+        size_(group.evictions().data_size()),
+        volatile_keys_(group.evictions().volatile_keys()),
         survey_(group) {}
 
   // Call this in each tick, before the record is taken.

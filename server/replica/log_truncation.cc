@@ -35,7 +35,8 @@ void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
       (replay_bytes > config_.replay_bytes && !group_.checkpointing())) {
     checkpoints_.request();
   }
-  const bool has_readers = now.monotonic_us < reader_until_us_ || group_.feed_waits().any();
+  const bool has_readers =
+      now.monotonic_us < reader_until_us_ || group_.observers().feed_waits().any();
   const std::uint64_t retention_us =
       std::max(static_cast<std::uint64_t>(config_.feed_retention.count()) * second_us,
                has_readers ? reader_retention_us : 0);

@@ -67,10 +67,10 @@ Effects Replica::Impl::end_tick(Now now) {
   Effects effects;
   const std::uint64_t releases = group_->locks().releases();
   const bool released = std::exchange(lock_releases_, releases) != releases;
-  if (transfer_.take_finished() || released || group_->has_more_to_admit()) {
+  if (transfer_.take_finished() || released || group_->admission().has_more_to_admit()) {
     group_->admit_held(group_->stamp_ms(now));
   }
-  if (group_->has_more_to_admit()) {
+  if (group_->admission().has_more_to_admit()) {
     pending_.want_tick();
   }
   transfer_.announce_repair(now);
@@ -313,7 +313,7 @@ bool Replica::Impl::expiry_awaits_member() const {
   if (evictor_.has_too_many_hidden_keys()) {
     return catch_up.awaits_connected_member();
   }
-  const EvictionMarks& evictions = group_->eviction_marks();
+  const EvictionMarks& evictions = group_->evictions().marks();
   return catch_up.delays_expiry() ||
          (!evictions.empty() && catch_up.absent_member_lacks(evictions.latest()) &&
           !mutant("eviction_ignores_stopped"));
@@ -321,7 +321,7 @@ bool Replica::Impl::expiry_awaits_member() const {
 
 void Replica::Impl::expire(Now now) {
   constexpr std::size_t entry_bytes = 1u << 20;
-  if (TrackedKeys& tracked = group_->tracked_keys(); tracked.has_deadlines()) {
+  if (TrackedKeys& tracked = group_->observers().tracked_keys(); tracked.has_deadlines()) {
     const std::int64_t wait_ms = std::min<std::int64_t>(tracked.report_ended(expiry_ms(now)), 1000);
     pending_.wake_at(now.monotonic_us + static_cast<std::uint64_t>(wait_ms) * 1000);
   }
@@ -337,7 +337,7 @@ void Replica::Impl::expire(Now now) {
   }
   const std::int64_t now_ms = expiry_ms(now);
   const std::int64_t lag_ms = mutant("expires_at_once") ? 0 : catch_up.expiry_lag_ms();
-  if (OrphanSweep& orphans = group_->orphans(); orphans.has_work()) [[unlikely]] {
+  if (OrphanSweep& orphans = group_->conflicts().orphans(); orphans.has_work()) [[unlikely]] {
     constexpr std::uint64_t pause_us = 10'000;
     orphans.step(*group_, now, now_ms);
     pending_.wake_at(now.monotonic_us + pause_us);
@@ -391,7 +391,7 @@ std::uint64_t Replica::Impl::live_members() const {
 // ---------------------------------------------------------------- the public interface
 
 Replica::Replica(std::unique_ptr<Impl> impl)
-    : impl_(std::move(impl)), key_uses_(impl_->group().key_uses()) {}
+    : impl_(std::move(impl)), key_uses_(impl_->group().evictions().key_uses()) {}
 Replica::~Replica() = default;
 
 std::expected<std::unique_ptr<Replica>, StoreError> Replica::open(Store& store, Config config,
@@ -435,13 +435,13 @@ void Replica::request_checkpoint() { impl_->request_checkpoint(); }
 bool Replica::wants_no_turns() const { return impl_->wants_no_turns(); }
 const Backfills& Replica::backfills() const { return impl_->group().memtable().backfills(); }
 KeyLocks& Replica::locks() { return impl_->group().locks(); }
-WatchedKeys& Replica::watched_keys() { return impl_->group().watched_keys(); }
-TrackedKeys& Replica::tracked_keys() { return impl_->group().tracked_keys(); }
-BlockedKeys& Replica::blocked_keys() { return impl_->group().blocked_keys(); }
-StreamArrivals& Replica::stream_arrivals() { return impl_->group().stream_arrivals(); }
-KeyspaceEvents& Replica::keyspace_events() { return impl_->group().keyspace_events(); }
+WatchedKeys& Replica::watched_keys() { return impl_->group().observers().watched_keys(); }
+TrackedKeys& Replica::tracked_keys() { return impl_->group().observers().tracked_keys(); }
+BlockedKeys& Replica::blocked_keys() { return impl_->group().observers().blocked_keys(); }
+StreamArrivals& Replica::stream_arrivals() { return impl_->group().observers().stream_arrivals(); }
+KeyspaceEvents& Replica::keyspace_events() { return impl_->group().observers().keyspace_events(); }
 Feed& Replica::feed() { return impl_->feed(); }
-FeedWaits& Replica::feed_waits() { return impl_->group().feed_waits(); }
+FeedWaits& Replica::feed_waits() { return impl_->group().observers().feed_waits(); }
 Channels& Replica::channels() { return impl_->channels(); }
 const StrongState& Replica::strong_state() const { return impl_->group().strong(); }
 Forwarder& Replica::forwarder() { return impl_->strong().forwarder(); }
@@ -491,9 +491,11 @@ StoreResult<std::string> Replica::explain(const ObjectKey& key) {
 }
 std::string Replica::node_name(std::uint64_t node) { return impl_->explainer().names()(node); }
 std::string Replica::conflicts(const ConflictQuery& query) {
-  return journal_json(impl_->group().conflicts(), query, impl_->explainer().names());
+  return journal_json(impl_->group().conflicts().journal(), query, impl_->explainer().names());
 }
-const ConflictJournal& Replica::conflict_journal() const { return impl_->group().conflicts(); }
+const ConflictJournal& Replica::conflict_journal() const {
+  return impl_->group().conflicts().journal();
+}
 bool Replica::wants_tick() const { return impl_->wants_tick(); }
 bool Replica::tick_full() const { return impl_->tick_full(); }
 View Replica::view(Now now) const { return impl_->view(now); }

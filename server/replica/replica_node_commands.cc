@@ -189,7 +189,8 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
     case CommandCode::shard:
       return shards_.administer(command, now);
     case CommandCode::conflicts:
-      return journal_json(group_->conflicts(), conflict_query(command), explainer().names());
+      return journal_json(group_->conflicts().journal(), conflict_query(command),
+                          explainer().names());
     case CommandCode::repair:
       return repair(command);
     case CommandCode::raise_format:

@@ -302,7 +302,7 @@ View Replica::Impl::figures(Now now) const {
   view.state_position = store_.state_position();
   view.table_bytes = group_->memtable().bytes();
   view.evicted_bytes = group_->memtable().eviction().evicted_bytes();
-  view.held_bytes = group_->held().bytes();
+  view.held_bytes = group_->admission().held().bytes();
   view.waiting_bytes = waiting_.bytes();
   view.waiting_requests = waiting_.size();
   view.checkpoints = checkpoints_.ingested();
@@ -312,21 +312,21 @@ View Replica::Impl::figures(Now now) const {
       group_->checkpointing() || (checkpoints_.is_requested() && !view.last_checkpoint_failed);
   view.commands = commands_;
   view.cells_visited = group_->memtable().cells_visited();
-  view.entries_applied = group_->entries_from_peers();
+  view.entries_applied = group_->admission().entries_from_peers();
   view.write_stalls = runner_.stalls();
   view.write_stall_us = runner_.stall_us(now);
   view.peers_refused = replicator_.connections().goodbyes();
-  view.duplicates_dropped = group_->duplicates();
-  view.runs_dropped = group_->held().runs_dropped();
+  view.duplicates_dropped = group_->admission().duplicates();
+  view.runs_dropped = group_->admission().held().runs_dropped();
   view.messages = replicator_.channels().counts();
   view.range_tombstones = group_->memtable().generations().tombstones().size();
   view.quarantined = checkpoints_.quarantined();
   view.expired_keys = expiry_.expired();
   view.data = evictor_.view();
-  view.conflict_lines = group_->conflicts().size();
-  view.conflict_lines_dropped = group_->conflicts().dropped();
+  view.conflict_lines = group_->conflicts().journal().size();
+  view.conflict_lines_dropped = group_->conflicts().journal().dropped();
   for (std::size_t i = 0; i < conflict_classes; ++i) {
-    view.conflicts[i] = group_->conflicts().count(static_cast<ConflictClass>(i));
+    view.conflicts[i] = group_->conflicts().journal().count(static_cast<ConflictClass>(i));
   }
   view.log_bytes = store_.log_bytes(0);
   view.log_budget_bytes = config_.log_budget_bytes;

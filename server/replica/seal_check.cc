@@ -19,7 +19,7 @@ bool SealCheck::accepts(const SealedOrigins& ends) {
 }
 
 void SealCheck::run(Now now) {
-  if (const auto seal = group_.take_contradicted()) {
+  if (const auto seal = group_.admission().take_contradicted()) {
     seal_ = seal;
     is_met_again_ = true;
   }

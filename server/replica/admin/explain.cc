@@ -149,7 +149,7 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key,
 void Explainer::journal_sentences(const ObjectKey& key, const Found& found,
                                   std::vector<std::string>& out) const {
   std::size_t left = max_losers_shown;
-  group_.conflicts().for_each([&](const Conflict& conflict) {
+  group_.conflicts().journal().for_each([&](const Conflict& conflict) {
     if (conflict.cell.object != key) {
       return true;
     }

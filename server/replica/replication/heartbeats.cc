@@ -148,7 +148,8 @@ std::uint64_t Heartbeats::credit_for(const Link& link) const {
   if (own_.is_full) {
     return 0;
   }
-  const auto room = group_.held().room_for(link.origin, group_.applied().at(link.origin) + 1);
+  const auto room =
+      group_.admission().held().room_for(link.origin, group_.applied().at(link.origin) + 1);
   return mutant("credit_beyond_room") ? own_.window
                                       : std::min(own_.window, room.value_or(own_.window));
 }

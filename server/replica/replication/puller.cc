@@ -44,8 +44,8 @@ void Puller::on_push(Link& link, wire::Push& message, Now now) {
   if (!group_.has_room(message.run.entries.size())) {
     return;  // pulled again once the disk has space (R2.4)
   }
-  const Group::Admitted admitted = group_.admit(std::move(message.run), group_.stamp_ms(now));
-  if (admitted.admission == Group::Admission::stalled) {
+  const Admitted admitted = group_.admit(std::move(message.run), group_.stamp_ms(now));
+  if (admitted.admission == Admission::stalled) {
     outbox_.report(Severity::error,
                    "entries from " + link.name + " are not accepted: " + admitted.problem);
     if (admitted.breaks_rule && origin.node == link.node) {
@@ -56,7 +56,7 @@ void Puller::on_push(Link& link, wire::Push& message, Now now) {
   // If the peer has more of a pulled origin, pull it at once. But wait if nothing in this answer
   // could be applied. Otherwise the same pull and the same answer would repeat for ever (scenario
   // pull_storm).
-  const bool useful = admitted.admission == Group::Admission::applied || mutant("pull_storm");
+  const bool useful = admitted.admission == Admission::applied || mutant("pull_storm");
   if (message.answers_pull && useful && group_.applied().at(origin) < link.applied.at(origin)) {
     PullState& pull = pulls_[origin];
     pull.asked_us = 0;
@@ -128,7 +128,7 @@ void Puller::pull_missing(Now now) {
 
 std::vector<std::string> Puller::stalls() const {
   std::vector<std::string> found;
-  for (const auto& [origin, problem] : group_.stalled()) {
+  for (const auto& [origin, problem] : group_.admission().stalled()) {
     const Dot next{origin, group_.applied().at(origin) + 1};
     if (std::ranges::any_of(links_, [&](const auto& link) {
           return link.second.greeted && link.second.applied.covers(next);
@@ -173,11 +173,11 @@ void Puller::skip_waiting_origins(Sources& sources) {
   std::erase_if(sources, [&](const auto& source) {
     const Origin& origin = source.first;
     const bool later = lacking_node == origin.node;
-    const bool is_held = group_.held().holds(origin, group_.applied().at(origin) + 1);
+    const bool is_held = group_.admission().held().holds(origin, group_.applied().at(origin) + 1);
     const auto pull = pulls_.find(origin);
     const bool must_retry = pull != pulls_.end() && pull->second.must_retry;
     const bool waits = is_held || (must_retry && !mutant("vain_pull_first"));
-    if (!group_.stalled().contains(origin) && (!waits || mutant("later_origin_last"))) {
+    if (!group_.admission().stalled().contains(origin) && (!waits || mutant("later_origin_last"))) {
       lacking_node = origin.node;
     }
     if (is_held) {
@@ -208,7 +208,7 @@ std::vector<Link*> Puller::beyond_logs(const std::set<Origin>& offered) {
     std::erase_if(links, [](const Link* link) { return link->applied.seals().empty(); });
     return links;
   }
-  for (const auto& [origin, seen] : group_.awaited()) {
+  for (const auto& [origin, seen] : group_.admission().awaited()) {
     const bool comes = std::ranges::any_of(seen.components(), [&](const auto& c) {
       return !applied.covers({c.origin, c.n}) && offered.contains(c.origin);
     });
@@ -262,7 +262,7 @@ bool Puller::pull(const Origin& origin, std::vector<Link*>& links, Now now) {
 // only after a second, so this node does not wait for a dropped run.
 bool Puller::pushes_next(const Link& link, const Origin& origin) const {
   return link.origin == origin &&
-         !group_.held().has_dropped(origin, group_.applied().at(origin) + 1);
+         !group_.admission().held().has_dropped(origin, group_.applied().at(origin) + 1);
 }
 
 // Returns the state of the pull, updated for the entries that have arrived since the last search.
@@ -309,9 +309,10 @@ bool Puller::can_use_more(const Origin& origin, const PullState& pull) const {
   if (!pull.is_answered || mutant("pull_awaits_timeout")) {
     return false;
   }
-  const auto awaited = group_.awaited().find(origin);
-  return awaited != group_.awaited().end() ? awaited->second.leq(group_.applied())
-                                           : group_.applied().at(origin) != pull.last_applied;
+  const auto awaited = group_.admission().awaited().find(origin);
+  return awaited != group_.admission().awaited().end()
+             ? awaited->second.leq(group_.applied())
+             : group_.applied().at(origin) != pull.last_applied;
 }
 
 // Asks a peer that answers in time, if there is one. The other peers cost no time then: one that is

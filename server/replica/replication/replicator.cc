@@ -137,7 +137,7 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
   admission_.follow_shard(now);
   own_.first_tick_us = std::min(own_.first_tick_us, now.monotonic_us);
   outbox_.set_wake(now.monotonic_us + second_us);
-  own_.is_full = group_.full() || group_.peers_paused();
+  own_.is_full = group_.full() || group_.admission().is_paused();
   if (!own_.is_stopping) {
     if (now.monotonic_us >= outbox_.check_us()) {
       run_periodic_checks(now);

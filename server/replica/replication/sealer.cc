@@ -202,7 +202,7 @@ void Sealer::seal(std::uint64_t node, std::uint32_t epoch, Now now) {
 
 void Sealer::make_promise(std::uint64_t node, std::uint32_t epoch, const VersionVector& told) {
   if (const auto* promise = promises_.find(node); promise == nullptr || promise->epoch < epoch) {
-    group_.drop_held(node, epoch);
+    group_.admission().drop_held(node, epoch);
     promises_.drop_sealed(node, group_.durable());
   }
   VersionVector all = group_.applied();

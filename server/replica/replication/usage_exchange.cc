@@ -35,7 +35,7 @@ void UsageExchange::share(const wire::Usage::Bound& own, const std::string& uses
 }
 
 void UsageExchange::on_usage(Link& link, const wire::Usage& message) {
-  KeyUses& uses = group_.key_uses();
+  KeyUses& uses = group_.evictions().key_uses();
   if (std::exchange(link.usage.bound, message.bound) != message.bound) {
     uses.begin_epoch();  // the peer has missed the reports so far
   }

@@ -11,7 +11,7 @@ void SnapshotQueue::add(SnapshotJob::Params job, OnDone on_done) {
   // lack some of it, so the job waits for the next one.
   std::uint64_t after_checkpoint = 0;
   if (!job.snapshot && !job.files && group_.dirty()) {
-    after_checkpoint = group_.checkpoint_number() + 1;
+    after_checkpoint = group_.checkpoint_progress().number() + 1;
     checkpoints_.request_now();
   }
   waiting_.push_back(

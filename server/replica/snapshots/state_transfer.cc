@@ -242,7 +242,7 @@ void StateTransfer::start_job(Effects& effects) {
                                                    std::move(transfer.rows), transfer.salt);
     return;
   }
-  auto journal = transfer.copy ? ConflictRows() : all_conflict_rows(group_.conflicts());
+  auto journal = transfer.copy ? ConflictRows() : all_conflict_rows(group_.conflicts().journal());
   effects.state_job =
       std::make_unique<StateJob>(std::move(transfer.copy), std::move(transfer.rows), transfer.place,
                                  std::move(journal), config_.sort_bytes());
@@ -271,7 +271,7 @@ void StateTransfer::begin(Now now) {
     transfer.symbols = first_symbols;  // not if a write has just ended a copy: all rows differ then
   }
   began_empty_ = transfer.kind == Transfer::Kind::first_copy;
-  group_.pause_peers(true);
+  group_.admission().set_paused(true);
   pending_.report(
       Severity::warning,
       "no log reaches back to what this node lacks: it takes over the state of " + transfer.name);
@@ -497,7 +497,7 @@ void StateTransfer::end() {
     group_.memtable().garbage().add(std::exchange(transfer_, nullptr), LazyFree::many);
   }
   transfer_.reset();
-  group_.pause_peers(false);
+  group_.admission().set_paused(false);
   finished_ = true;
   pending_.want_tick();
 }
@@ -537,7 +537,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
   if (transfer->copy != nullptr) {
     leapt = transfer->copy->seen();  // the new state has no index of our log
   } else {
-    group_.note_conflicts_in(transfer->comparison->met());
+    group_.conflicts().compare_cells(transfer->comparison->met());
     for (const auto& c : group_.applied().components()) {
       if (!before.covers({c.origin, c.n})) {
         leapt.advance({c.origin, c.n});
@@ -545,7 +545,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
     }
   }
   replicator_.progress().raise_floor(leapt);
-  group_.pause_peers(false);
+  group_.admission().set_paused(false);
   finished_ = true;
   checkpoints_.request_now();  // it shortens the replay of the next start
   failures_ = 0;

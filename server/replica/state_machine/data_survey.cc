@@ -20,15 +20,6 @@ constexpr std::size_t max_field_deadlines = 100'000;
 
 }  // namespace
 
-bool is_evictable(const Group& group, EvictionPolicy policy, const ObjectKey& key,
-                  const std::optional<std::int64_t>& deadline) {
-  const strong::Settings* const rules = group.strong().rules();
-  return policy != EvictionPolicy::noeviction &&
-         (deadline || !is_volatile(policy) || mutant("evicts_keys_without_ttl")) &&
-         key.db != internal_db && group.shard().serves(key) &&
-         (rules == nullptr || rules->rule_of(key) == nullptr);
-}
-
 StoreResult<void> DataSurvey::step(EvictionPolicy policy, std::int64_t hot_bytes, Sample* sample) {
   if (std::exchange(restarts_, size_.restarts()) != size_.restarts()) {
     visit_.reset();
@@ -87,7 +78,7 @@ StoreResult<std::optional<MeasuredKey>> DataSurvey::find(EvictionPolicy policy,
       (void)recall(reading);
     }
     MeasuredKey& key = reading.key;
-    return complete(key) && is_evictable(group_, policy, key.key, key.deadline);
+    return complete(key) && group_.evictions().is_evictable(policy, key.key, key.deadline);
   };
   std::vector<ObjectTable::Slot> in_memory;  // these need no seek on the disk
   (void)group_.memtable().objects().list(key_hash, in_memory);
@@ -254,8 +245,9 @@ bool DataSurvey::has_expired(const MeasuredKey& key) const {
 
 bool DataSurvey::complete(MeasuredKey& key) {
   const bool has_size = key.cells > 0 && !has_expired(key);
-  VolatileKeys& volatile_keys = group_.volatile_keys();
-  if (volatile_keys.is_on() && has_size && is_evictable(group_, policy_, key.key, key.deadline)) {
+  VolatileKeys& volatile_keys = group_.evictions().volatile_keys();
+  if (volatile_keys.is_on() && has_size &&
+      group_.evictions().is_evictable(policy_, key.key, key.deadline)) {
     volatile_keys.put({key.hash, key.deadline.value_or(never_expires)});
   } else {
     volatile_keys.erase(key.hash);
@@ -275,7 +267,7 @@ void DataSurvey::count(Reading&& reading) {
   found.bytes += key.bytes;
   found.cells += key.cells;
   ++found.keys;
-  if (is_evictable(group_, policy_, key.key, key.deadline)) {
+  if (group_.evictions().is_evictable(policy_, key.key, key.deadline)) {
     ++found.evictable_keys;
     if (sample_ != nullptr && visit_->is_in_turn) {
       sample_->keys.push_back(std::move(key));

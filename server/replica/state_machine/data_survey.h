@@ -14,17 +14,13 @@ namespace starling::replica {
 
 class ObjectWalk;
 
-// True if the policy may evict a key with this deadline (R12.2).
-[[nodiscard]] bool is_evictable(const Group& group, EvictionPolicy policy, const ObjectKey& key,
-                                const std::optional<std::int64_t>& deadline);
-
 // A hand goes round the segments of `DataSize`. Keys lie in the order of their hashes, so the hand
 // reads the disk sequentially, and any stretch of its way is a random sample of the keys. A segment
 // with a hot key is visited out of turn. Foreign and expired keys do not count.
 // Runs on: main thread.
 class DataSurvey {
  public:
-  explicit DataSurvey(Group& group) : group_(group), size_(group.data_size()) {}
+  explicit DataSurvey(Group& group) : group_(group), size_(group.evictions().data_size()) {}
 
   struct Sample {
     std::vector<MeasuredKey> keys;  // evictable ones

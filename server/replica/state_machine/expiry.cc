@@ -294,10 +294,10 @@ void Expiry::follow_up(Group& group, Findings findings, const Time& time) {
   MemTable& memtable = group.memtable();
   expired_ += findings.gone.size();
   for (const ObjectKey& key : findings.gone) {
-    group.keyspace_events().expired(key);
+    group.observers().keyspace_events().expired(key);
   }
   for (const ObjectKey& key : findings.changed) {
-    group.keyspace_events().field_expired(key);
+    group.observers().keyspace_events().field_expired(key);
   }
   for (const auto& [key, at] : findings.later) {
     memtable.expiry_queue().set_earlier(key, at);
@@ -362,7 +362,7 @@ StoreResult<void> Expiry::expire_part(Group& group, const Time& time) {
     turns_.emplace(time.now.monotonic_us, Turn{std::move(key), row_ms});
   } else if (!is_evicted) {
     ++expired_;
-    group.keyspace_events().expired(key);
+    group.observers().keyspace_events().expired(key);
   }
   large_.pop_front();
   return {};

@@ -25,9 +25,9 @@ std::string encode_results(const std::vector<wire::Command>& commands,
       put_u8(out, 2);
       put_signed(out, *integer);
     } else if (const auto* text = std::get_if<std::string>(&results[i])) {
-      constexpr std::size_t most_kept = 1024;
-      put_u8(out, text->size() <= most_kept ? 3 : 4);
-      if (text->size() <= most_kept) {
+      constexpr std::size_t max_kept = 1024;
+      put_u8(out, text->size() <= max_kept ? 3 : 4);
+      if (text->size() <= max_kept) {
         put_bytes(out, *text);
       }
     } else {
@@ -77,12 +77,14 @@ bool is_part_of_restore(std::span<const wire::Command> rest) {
 Group::Group(const Store& store, const Limits& limits)
     : store_(store),
       limits_(limits),
-      memtable_(store, origins_, limits.memtable, &deadline_clocks_),
+      state_(store, limits.memtable),
       disk_format_(store),
       has_format_2_(disk_format_.of_data() >= format_2),
-      held_(limits.hold_bytes),
       log_(store),
-      conflicts_(limits.conflicts) {}
+      admission_(state_, locks_, limits.hold_bytes),
+      evictions_(state_, limits.memtable.memory_bytes),
+      observers_(state_, evictions_),
+      conflicts_(state_, limits.conflicts) {}
 
 std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& transaction,
                                                                const wire::Request& request,
@@ -96,12 +98,13 @@ std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& tran
       return repeat(request, **known, transaction);
     }
   }
-  transaction.note_uses_in(key_uses_.is_on() ? &key_uses_ : nullptr);
+  KeyUses& uses = evictions_.key_uses();
+  transaction.note_uses_in(uses.is_on() ? &uses : nullptr);
   Executed executed;
   std::size_t answer_bytes = 0;
   const std::span<const wire::Command> commands = request.commands;
   for (std::size_t i = 0; i < commands.size(); ++i) {
-    memtable_.prefetch_at(i, commands, [](const wire::Command& command) {
+    state_.memtable.prefetch_at(i, commands, [](const wire::Command& command) {
       return hash_key(command.db, command.key);
     });
     if (!is_part_of_restore(commands.subspan(i))) {  // every backup must fit every node
@@ -130,8 +133,8 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
                                                            std::int64_t expiry_ms,
                                                            std::string_view trace,
                                                            KeyGuard* guard) {
-  memtable_.eviction().evict();  // only here: references must stay valid within a request
-  Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
+  state_.memtable.eviction().evict();  // only here: references must stay valid within a request
+  Transaction transaction = begin_transaction(state_.self, unix_ms, expiry_ms);
   transaction.belongs_to(trace);
   transaction.set_guard(guard);
   auto executed = run_request(transaction, request, unix_ms);
@@ -153,8 +156,8 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
 
 std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t unix_ms,
                                             std::int64_t expiry_ms) {
-  memtable_.eviction().evict();
-  Transaction transaction = begin_transaction(self_, unix_ms, expiry_ms);
+  state_.memtable.eviction().evict();
+  Transaction transaction = begin_transaction(state_.self, unix_ms, expiry_ms);
   work(transaction);
   if (const auto& error = transaction.error()) {
     return std::unexpected(client_error(*error));
@@ -169,38 +172,39 @@ std::expected<void, wire::Error> Group::run(const CommandFn& work, std::uint64_t
 
 const OriginStream& Group::stream_of(const Origin& origin) const {
   static const OriginStream unwritten;
-  const auto found = streams_.find(origin);
-  return found == streams_.end() ? unwritten : found->second;
+  const auto found = state_.streams.find(origin);
+  return found == state_.streams.end() ? unwritten : found->second;
 }
 
 Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms,
                                      std::int64_t expiry_ms) {
-  Transaction transaction(memtable_, origin, stream_of(origin).n + 1, clock_.next(unix_ms),
+  Transaction transaction(state_.memtable, origin, stream_of(origin).n + 1, clock_.next(unix_ms),
                           expiry_ms);
   transaction.be_alone(alone_);
-  transaction.has_seen(applied_);
+  transaction.has_seen(state_.applied);
   transaction.set_feature_rules(feature_rules_);
-  transaction.read_groups_from(group_starts_);
-  transaction.follow_eviction(eviction_marks_, is_volatile(policy_));
+  transaction.read_groups_from(observers_.group_starts());
+  transaction.follow_eviction(evictions_.marks(), is_volatile(evictions_.policy()));
   transaction.reuse(own_entry_.ops);
   return transaction;
 }
 
 std::expected<void, wire::Error> Group::write(Transaction& transaction,
                                               const std::optional<OpId>& op_id,
-                                              std::string_view outcome, bool tells) {
+                                              std::string_view outcome, bool emits_events) {
   if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(client_error(transaction.too_large()));
   }
   // The guard of a request stops it earlier. This is for a rule that comes during a long command.
-  if (const Op* op = strong_.rules() != nullptr ? first_strong_op(transaction.ops(), true)
-                                                : nullptr) [[unlikely]] {
+  if (const Op* op = state_.strong.rules() != nullptr
+                         ? state_.first_strong_op(transaction.ops(), true)
+                         : nullptr) [[unlikely]] {
     return std::unexpected(wire::Error{
         wire::ErrorCode::busy, "the key " + key_for_people(op->key.object) + " has become strong",
         wire::ErrorReason::rule_pending});
   }
-  if (shard_.plan() != nullptr) [[unlikely]] {
-    if (auto refusal = shard_.refusal_of(transaction.ops())) {
+  if (state_.shard.plan() != nullptr) [[unlikely]] {
+    if (auto refusal = state_.shard.refusal_of(transaction.ops())) {
       return std::unexpected(std::move(*refusal));
     }
   }
@@ -217,32 +221,33 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
   }
   own_entry_.is_blocking_pop = transaction.is_blocking_pop();
   own_entry_.evicted_bytes = transaction.evicted_bytes();
-  if (!tells && own_entry_.evicted_bytes == 0) {
+  if (!emits_events && own_entry_.evicted_bytes == 0) {
     append_own_entry(transaction.hlc());
     return {};
   }
-  const std::vector<ObjectKey> expired = tell(own_entry_, /*is_own=*/true);
+  const std::vector<ObjectKey> expired =
+      observers_.emit_keyspace_events(own_entry_, /*is_own=*/true);
   append_own_entry(transaction.hlc());
-  tell_expired(expired);
+  observers_.emit_expired(expired);
   return {};
 }
 
 void Group::append_own_entry(Hlc hlc) {
-  OriginStream& stream = streams_[self_];
+  OriginStream& stream = state_.streams[state_.self];
   Entry& entry = own_entry_;
-  entry.origin = self_;
+  entry.origin = state_.self;
   entry.first = stream.n + 1;
   entry.hlc = mutant("stamped_at_the_end") || mutant("clock_stands") ? clock_.last() : hlc;
-  entry.deps = mutant("deps_behind") ? durable_ : applied_;
+  entry.deps = mutant("deps_behind") ? log_.durable() : state_.applied;
   if (mutant("deps_ahead")) {
-    for (const auto& seen : applied_.components()) {
-      entry.deps.advance({seen.origin, seen.n + (seen.origin == self_ ? 0 : 1)});
+    for (const auto& seen : state_.applied.components()) {
+      entry.deps.advance({seen.origin, seen.n + (seen.origin == state_.self ? 0 : 1)});
     }
   }
-  record_.begin_run(self_, entry.first, stream);
+  log_.record().begin_run(state_.self, entry.first, stream);
   encoded_.clear();
   encode_entry(entry, stream, encoded_);
-  record_.add(entry.last(), encoded_);
+  log_.record().add(entry.last(), encoded_);
   apply(entry);
   entry.ops.clear();
   entry.op_id.reset();
@@ -250,11 +255,11 @@ void Group::append_own_entry(Hlc hlc) {
   entry.trace.clear();
   entry.is_blocking_pop = false;
   entry.evicted_bytes = 0;
-  constexpr std::size_t most_kept = 4096;
-  if (entry.ops.capacity() > most_kept || entry.outcome.capacity() > most_kept) {
+  constexpr std::size_t max_kept = 4096;
+  if (entry.ops.capacity() > max_kept || entry.outcome.capacity() > max_kept) {
     free_buffer(entry);
   }
-  if (constexpr std::size_t most_kept_bytes = 2 << 20; encoded_.capacity() > most_kept_bytes) {
+  if (constexpr std::size_t max_kept_bytes = 2 << 20; encoded_.capacity() > max_kept_bytes) {
     free_buffer(encoded_);
   }
 }
@@ -272,7 +277,7 @@ std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& r
   executed.repeated = true;
   auto written = decode_results(outcome.outcome);
   const std::int64_t time_ms = mutant("retry_shows_expired") ? 0 : transaction.now_ms();
-  Transaction reading(memtable_, self_, 1, 0, time_ms);
+  Transaction reading(state_.memtable, state_.self, 1, 0, time_ms);
   reading.set_guard(transaction.guard());
   for (const wire::Command& command : request.commands) {
     if (!wire::is_write(command.code)) {

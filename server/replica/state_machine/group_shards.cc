@@ -15,37 +15,35 @@ std::expected<void, wire::Error> Group::write_shard(const ShardSettings& setting
     return std::unexpected(wire::Error{wire::ErrorCode::no_space, "the disk is full; make room"});
   }
   return run([&](Transaction& transaction) { transaction.assign(shard_cell(), Payload(bytes)); },
-             stamp_ms(now), deadline_clocks_.now_ms(now));
+             stamp_ms(now), state_.deadline_clocks.now_ms(now));
 }
 
 void Group::read_shard_state() {
-  feed_waits_.wrote_everything(applied_);
+  observers_.feed_waits().wrote_everything(state_.applied);
   const auto served = [this] {
-    return shard_.served() != nullptr ? shard_.served()->slots : shard::Slots::all();
+    return state_.shard.served() != nullptr ? state_.shard.served()->slots : shard::Slots::all();
   };
   const shard::Slots before = served();
-  shard_.read(memtable_);
-  if (!shard_.dots().empty()) {
+  state_.shard.read(state_.memtable);
+  if (!state_.shard.dots().empty()) {
     require_format_4();  // an older program would serve every slot
   }
   if (served() != before && !mutant("moved_clients_sleep")) {
-    watched_keys_.wrote_everything();
-    tracked_keys_.wrote_everything();
-    blocked_keys_.wrote_everything();
+    observers_.invalidate_all();
   }
 }
 
 // A batch begins after the one before it was applied, and so after its dependencies.
 bool Group::plan_awaits_batch() const {
-  return shard_.plan() != nullptr && strong_.settings() != nullptr &&
-         !shard_.dots().leq(stream_of(strong_.settings()->instance.origin).deps);
+  return state_.shard.plan() != nullptr && state_.strong.settings() != nullptr &&
+         !state_.shard.dots().leq(stream_of(state_.strong.settings()->instance.origin).deps);
 }
 
 bool Group::has_lost_voters() const {
-  const strong::Settings* const settings = strong_.settings();
+  const strong::Settings* const settings = state_.strong.settings();
   return settings != nullptr && !settings->voters.empty() &&
-         (shard_.has_departed(settings->voters.front()) ||
-          (shard_.plan() != nullptr && shard_.plan()->moves.has(self_.node)));
+         (state_.shard.has_departed(settings->voters.front()) ||
+          (state_.shard.plan() != nullptr && state_.shard.plan()->moves.has(state_.self.node)));
 }
 
 }  // namespace starling::replica

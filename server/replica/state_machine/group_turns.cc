@@ -45,7 +45,7 @@ class Group::RunInTurns final : public LongRun {
     if (auto part = group_.write(transaction); !part) {
       refusal_ = std::move(part.error());
     } else if (!written.empty()) {
-      group_.memtable_.element_counts().catch_up(written.back());
+      group_.state_.memtable.element_counts().catch_up(written.back());
     }
     if (refusal_ || !yield()) {
       transaction.fail(stopped());
@@ -54,7 +54,7 @@ class Group::RunInTurns final : public LongRun {
 
   bool await_checkpoint() override {
     const std::uint64_t position = group_.log_position() + (group_.has_record() ? 1 : 0);
-    while (group_.store_.state_position() < position || group_.underived()) {
+    while (group_.store_.state_position() < position || group_.checkpoints_.lacks_derived_data()) {
       if (!turns_.ask_for_checkpoint()) {
         return false;
       }
@@ -69,12 +69,12 @@ class Group::RunInTurns final : public LongRun {
  private:
   std::optional<Now> go_on(std::optional<Now> now) {
     if (now) {
-      group_.memtable_.eviction().evict();
+      group_.state_.memtable.eviction().evict();
       transaction_->be_alone(group_.alone_);
       const std::int64_t expiry_ms = mutant("time_passes_in_turns")
-                                         ? group_.deadline_clocks_.now_ms(*now)
+                                         ? group_.state_.deadline_clocks.now_ms(*now)
                                          : transaction_->now_ms();
-      transaction_->start_anew(group_.streams_[group_.self_].n + 1,
+      transaction_->start_anew(group_.state_.streams[group_.state_.self].n + 1,
                                group_.clock_.next(group_.stamp_ms(*now)), expiry_ms);
     }
     return now;
@@ -89,7 +89,8 @@ class Group::RunInTurns final : public LongRun {
 std::expected<void, wire::Error> Group::run_cooperatively(const CommandFn& work, Now now,
                                                           Yielder& turns) {
   RunInTurns run(*this, turns);
-  Transaction transaction = begin_transaction(self_, stamp_ms(now), deadline_clocks_.now_ms(now));
+  Transaction transaction =
+      begin_transaction(state_.self, stamp_ms(now), state_.deadline_clocks.now_ms(now));
   run.belongs_to(transaction);
   work(transaction);
   return run.end();

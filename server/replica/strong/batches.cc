@@ -73,7 +73,7 @@ class BatchTurns final : public LongRun {
 
 bool Batches::is_stalled() const {
   const KeyLocks& locks = group_.locks();
-  return group_.peers_paused() || group_.full() || !group_.has_room_to_delete(0) ||
+  return group_.admission().is_paused() || group_.full() || !group_.has_room_to_delete(0) ||
          !group_.strong().is_readable() ||
          (!is_reserved_ && !locks.is_idle() &&
           !locks.allows(internal_db, strong_mark_key, KeyLocks::Use::write));

@@ -121,7 +121,7 @@ void Consensus::apply_committed(Now now) {
   const Origin& origin = instance_.origin;
   for (const auto& batch : voter_->committed(group_.applied())) {
     if (group_.applied().at(origin) != batch->base ||
-        group_.held().holds(origin, batch->base + 1)) {
+        group_.admission().held().holds(origin, batch->base + 1)) {
       return;
     }
     const OriginStream& stream = group_.stream_of(origin);
@@ -161,8 +161,8 @@ bool Consensus::end_tick(Now now) {
   }
   const std::uint64_t position = group_.log_position() + 1;
   auto change = voter_->end_tick(position);
-  std::string bytes =
-      log_.write(voter_->state(), std::move(change), position, group_.checkpoint_number());
+  std::string bytes = log_.write(voter_->state(), std::move(change), position,
+                                 group_.checkpoint_progress().number());
   const bool has_written = !bytes.empty();
   group_.record_raft(std::move(bytes));
   for (strong::RaftSend& one : voter_->take_messages()) {

@@ -86,7 +86,7 @@ void Forwarder::receive(ConnectionId from, std::uint64_t node,
                         const strong::Announcement& announcement, Now now) {
   // A node that takes in no entries would never see its receipts.
   if ((announcement.leadership < latest_ && leader_) ||
-      (from != own_connection && (group_.peers_paused() || !group_.has_room(0)))) {
+      (from != own_connection && (group_.admission().is_paused() || !group_.has_room(0)))) {
     return;
   }
   if (announcement.leadership != latest_ || !leader_ || leader_->connection != from) {

@@ -32,7 +32,7 @@ using replica::VisibleType;
 
 std::vector<Conflict> lines(const TestGroup& at) {
   std::vector<Conflict> lines;
-  at->conflicts().for_each([&](const Conflict& conflict) {
+  at->conflicts().journal().for_each([&](const Conflict& conflict) {
     lines.push_back(conflict);
     return true;
   });
@@ -91,7 +91,7 @@ TEST_CASE("set ‖ set: the loser is in the journal of both nodes, under one nam
     CHECK(line.won.preview == "later");
     CHECK(line.won.dot == Dot{b->self(), 1});
     CHECK(line.lost.hlc < line.won.hlc);
-    CHECK((*at)->conflicts().count(ConflictClass::string) == 1);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::string) == 1);
   }
 }
 
@@ -106,7 +106,7 @@ TEST_CASE("a field of a hash is a value of its own") {
     const Conflict line = only_line(*at);
     CHECK(line.cell == CellKey{{0, "h"}, {CellKind::hash_field, "f"}});
     CHECK(line.lost.preview == "1");
-    CHECK((*at)->conflicts().count(ConflictClass::hash) == 1);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::hash) == 1);
   }
 }
 
@@ -122,7 +122,7 @@ TEST_CASE("a plain score loses to a later one; raised ones merge") {
   zadd(b, "z", "mixed", {.value = 5});
   exchange(a, b);
   for (TestGroup* at : {&a, &b}) {
-    CHECK((*at)->conflicts().count(ConflictClass::zset) == 2);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::zset) == 2);
     const auto all = lines(*at);
     REQUIRE(all.size() == 2);
     CHECK(all[0].cell.cell.subkey() == "mixed");
@@ -144,7 +144,7 @@ TEST_CASE("increments that text hides are one line for each node that added, wit
   exchange(a, b);
   CHECK(ids(a) == ids(b));
   for (TestGroup* at : {&a, &b}) {
-    CHECK((*at)->conflicts().count(ConflictClass::counter) == 2);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::counter) == 2);
     const auto all = lines(*at);
     REQUIRE(all.size() == 2);
     const auto of_string =
@@ -168,7 +168,7 @@ TEST_CASE("a sum that leaves the range is reported, by the same name everywhere"
   exchange(a, b);
   CHECK(ids(a) == ids(b));
   for (TestGroup* at : {&a, &b}) {
-    CHECK((*at)->conflicts().count(ConflictClass::counter) == 2);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::counter) == 2);
     for (const Conflict& line : lines(*at)) {
       CHECK(line.kind == ConflictKind::saturated);
       CHECK(line.lost.dot.origin == b->self());
@@ -193,7 +193,7 @@ TEST_CASE("of two types under one key the one that is not shown is in the journa
     CHECK(line.type() == ObjectType::set);
     CHECK(line.lost.preview == "set");
     CHECK(line.won.preview == "string");
-    CHECK((*at)->conflicts().count(ConflictClass::type) == 1);
+    CHECK((*at)->conflicts().journal().count(ConflictClass::type) == 1);
   }
 }
 
@@ -277,9 +277,9 @@ TEST_CASE("on a cold cell the checkpoint tells, from the stored base") {
   const auto at_b = ids(cold.b);
   CHECK(at_b.size() == 5);
   for (const auto of : {ConflictClass::string, ConflictClass::hash, ConflictClass::type}) {
-    CHECK(cold.b->conflicts().count(of) == 1);
+    CHECK(cold.b->conflicts().journal().count(of) == 1);
   }
-  CHECK(cold.b->conflicts().count(ConflictClass::counter) == 2);
+  CHECK(cold.b->conflicts().journal().count(ConflictClass::counter) == 2);
   cold.a.pull_from(cold.b);  // the cells of a are in memory
   CHECK(ids(cold.a) == at_b);
 }
@@ -328,7 +328,7 @@ TEST_CASE("who reads a cold conflict and answers it does not take it from the jo
   SUBCASE("a checkpoint says nothing twice") {
     cold.b.checkpoint();
     CHECK(ids(cold.b) == before);
-    CHECK(cold.b->conflicts().count(ConflictClass::string) == 1);
+    CHECK(cold.b->conflicts().journal().count(ConflictClass::string) == 1);
   }
 }
 
@@ -356,7 +356,7 @@ TEST_CASE("a checkpoint keeps the lines, and the next start has them at once") {
   a.restart();
   CHECK((lines(a) == before));
   // Counts only conflicts that this process has found.
-  CHECK(a->conflicts().count(ConflictClass::string) == 0);
+  CHECK(a->conflicts().journal().count(ConflictClass::string) == 0);
 }
 
 TEST_CASE("a crash before the checkpoint: the log tells again, once") {
@@ -410,12 +410,12 @@ TEST_CASE("the bound holds over checkpoints and restarts, and what was dropped i
   }
   const auto before = ids(a);
   CHECK(before.size() == 3);
-  CHECK(a->conflicts().dropped() == 2);
+  CHECK(a->conflicts().journal().dropped() == 2);
   a.restart();
   a.checkpoint();
   a.restart();
   CHECK(ids(a) == before);
-  CHECK(a->conflicts().dropped() == 2);
+  CHECK(a->conflicts().journal().dropped() == 2);
   CHECK(lines(b).size() == 5);
 }
 

@@ -4,8 +4,6 @@
 namespace starling::test {
 namespace {
 
-using Admission = Group::Admission;
-
 TEST_CASE("the next entry of its origin is applied, and V moves to its end") {
   TestGroup a(1);
   TestGroup b(2);
@@ -29,7 +27,7 @@ TEST_CASE("what is known is dropped, whole or in part") {
   long_run.last = 2;
   b.admit(a.own()[0]);
   CHECK(b.admit(a.own()[0]).admission == Admission::duplicate);
-  CHECK(b->duplicates() == 1);
+  CHECK(b->admission().duplicates() == 1);
   CHECK(b.admit(long_run).entries == 1);  // only the second entry of the run is new
   CHECK(b.text(get("n")) == "2");
   CHECK(b.admit(long_run).admission == Admission::duplicate);
@@ -49,7 +47,7 @@ TEST_CASE("an entry that comes too early is held until the one before it is here
   CHECK(admitted.admission == Admission::applied);
   CHECK(admitted.entries == 3);
   CHECK(b.text(get("n")) == "3");
-  CHECK(b->held().bytes() == 0);
+  CHECK(b->admission().held().bytes() == 0);
 }
 
 TEST_CASE("an entry waits for what its writer had seen of others") {
@@ -73,8 +71,8 @@ TEST_CASE("without room an early entry is dropped, and loses nothing by coming a
   }
   CHECK(b.admit(a.own()[1]).admission == Admission::held);
   CHECK(b.admit(a.own()[2]).admission == Admission::dropped);
-  CHECK(b->held().runs_dropped() == 1);
-  CHECK(b->held().bytes() <= 1000);
+  CHECK(b->admission().held().runs_dropped() == 1);
+  CHECK(b->admission().held().bytes() <= 1000);
   CHECK(b.admit(a.own()[0]).entries == 2);
   CHECK(b.admit(a.own()[2]).admission == Admission::applied);
 }
@@ -102,10 +100,10 @@ TEST_CASE("corrupt entries stall their origin, visibly, and nothing of them is a
   const auto admitted = b.admit(damaged);
   CHECK(admitted.admission == Admission::stalled);
   CHECK_FALSE(admitted.problem.empty());
-  CHECK(b->stalled().contains(damaged.origin));
+  CHECK(b->admission().stalled().contains(damaged.origin));
   CHECK(b->applied().empty());
   CHECK(b.admit(a.own()[0]).admission == Admission::applied);  // an intact copy repairs it
-  CHECK(b->stalled().empty());
+  CHECK(b->admission().stalled().empty());
 }
 
 TEST_CASE("one origin with two histories is a fork: its entries are not accepted (I1)") {

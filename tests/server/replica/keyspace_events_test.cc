@@ -15,17 +15,17 @@ struct ListenerAndPeer {
     peer.run({set("text", "old"), incr("counter"), set_add("set", {"x", "y"}),
               hash_set("hash", {"f", "1"}), hash_incr("hash", "visits")});
     listener.pull_from(peer);
-    listener->keyspace_events().watch(true);
+    listener->observers().keyspace_events().watch(true);
   }
 
   // For example "kill counter", "remove set".
   List heard_of(std::vector<Command> here, std::vector<Command> there) {
     listener.run(std::move(here));
-    (void)listener->keyspace_events().take();
+    (void)listener->observers().keyspace_events().take();
     peer.run(std::move(there));
     listener.pull_from(peer);
     List heard;
-    for (const auto& change : listener->keyspace_events().take()) {
+    for (const auto& change : listener->observers().keyspace_events().take()) {
       heard.push_back(change.is_kill ? "kill " : change.added ? "add " : "remove ");
       heard.back() += change.key.key.view();
     }

@@ -401,7 +401,7 @@ TEST_CASE("two entries under one ID are both kept, are one conflict, and go toge
   CHECK(shown(b) == shown(a));
   for (TestGroup* at : {&a, &b}) {
     std::vector<replica::Conflict> lines;
-    (*at)->conflicts().for_each([&](const replica::Conflict& line) {
+    (*at)->conflicts().journal().for_each([&](const replica::Conflict& line) {
       lines.push_back(line);
       return true;
     });

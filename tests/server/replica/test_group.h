@@ -20,6 +20,8 @@
 
 namespace starling::test {
 
+using replica::Admission;
+using replica::Admitted;
 using replica::CheckpointDone;
 using replica::CheckpointJob;
 using replica::Group;
@@ -95,7 +97,7 @@ class TestGroup {
 
   // The runs that this group has written under its present origin, in order.
   [[nodiscard]] const std::vector<Run>& own() const { return own_; }
-  Group::Admitted admit(Run run) {
+  Admitted admit(Run run) {
     auto admitted = group_->admit(std::move(run), now_ms);
     tick();
     return admitted;

@@ -1,10 +1,12 @@
-// Reports the changes of an entry to KeyspaceEvents (decision 0025).
+#include "server/replica/state_machine/key_observers.h"
+
 #include <algorithm>
+#include <cstdint>
+#include <optional>
 #include <span>
 #include <unordered_set>
-#include <vector>
 
-#include "server/replica/state_machine/group.h"
+#include "crdt/mutants.h"
 
 namespace starling::replica {
 namespace {
@@ -127,60 +129,94 @@ bool masks_element(MemTable& memtable, const Op& op) {
 
 }  // namespace
 
-std::vector<ObjectKey> Group::tell(const Entry& entry, bool is_own) {
+std::vector<ObjectKey> KeyObservers::emit_keyspace_events(const Entry& entry, bool is_own) {
   std::vector<ObjectKey> gone;
-  if (!changes_.watched() || recovering_ ||
+  if (!keyspace_events_.watched() || state_.is_recovering ||
       std::holds_alternative<Seal>(entry.ops.front().change)) {
     return gone;
   }
   if (entry.evicted_bytes > 0) {
-    for (const ObjectKey* key : evicted_by(entry)) {
-      changes_.evicted(*key);
+    for (const ObjectKey* key : evictions_.evicted_by(entry)) {
+      keyspace_events_.evicted(*key);
     }
     return gone;
   }
   const std::span<const Op> ops = entry.ops;
-  const bool may_be_no_op = !is_own && is_concurrent(entry);
+  const bool may_be_no_op = !is_own && state_.is_concurrent(entry);
   const bool may_end_fields = std::ranges::any_of(ops, removes_field_deadline);
-  NoOpFilter filter(memtable_, entry.deps);
+  NoOpFilter filter(state_.memtable, entry.deps);
   const ObjectKey* expired = nullptr;
   for (std::size_t i = 0; i < ops.size(); ++i) {
     const Op& op = ops[i];
     const auto* kill = std::get_if<Kill>(&op.change);
     if (kill != nullptr && kill->expired) {
       expired = &op.key.object;
-      if (is_stored_and_not_evicted(*expired)) {  // else its end is announced already
+      if (evictions_.is_stored_and_not_evicted(*expired)) {  // else its end is announced already
         gone.push_back(*expired);
       }
     } else if (expired == nullptr || *expired != op.key.object ||
                !std::holds_alternative<Reset>(op.change)) {  // of a counter of the expired key
       if (!gone.empty() && gone.back() == op.key.object) {   // a write to the expired key
-        changes_.expired(gone.back());
+        keyspace_events_.expired(gone.back());
         gone.pop_back();
       }
       if (may_be_no_op && filter.is_no_op(ops.subspan(i))) {
         continue;
       }
       if (const CellKind kind = op.key.cell.kind(); is_removal(kind)) {
-        if (masks_element(memtable_, op)) {
-          changes_.wrote({{op.key.object, {masked_kind(kind), {}}}, Remove{}});
+        if (masks_element(state_.memtable, op)) {
+          keyspace_events_.wrote({{op.key.object, {masked_kind(kind), {}}}, Remove{}});
         }
-      } else if (may_end_fields && removes_ended_field(memtable_, op, entry.hlc)) {
-        changes_.field_expired(op.key.object);
+      } else if (may_end_fields && removes_ended_field(state_.memtable, op, entry.hlc)) {
+        keyspace_events_.field_expired(op.key.object);
       } else {
-        changes_.wrote(op);
+        keyspace_events_.wrote(op);
       }
     }
   }
   return gone;
 }
 
-void Group::tell_expired(const std::vector<ObjectKey>& keys) {
+void KeyObservers::emit_expired(const std::vector<ObjectKey>& keys) {
   for (const ObjectKey& key : keys) {
-    if (!memtable_.exists(key).value_or(false)) {
-      changes_.expired(key);
+    if (!state_.memtable.exists(key).value_or(false)) {
+      keyspace_events_.expired(key);
     }
   }
+}
+
+// Invalidates client-side caches (CLIENT TRACKING).
+void KeyObservers::track(const Entry& entry, const Op& op) {
+  const ObjectKey& key = op.key.object;
+  const auto* kill = std::get_if<Kill>(&op.change);
+  if (mutant("copy_stays_old") && entry.origin != state_.self) {
+    return;
+  }
+  if (kill != nullptr && kill->level != ScopeLevel::key) {
+    tracked_keys_.wrote_everything();
+  } else if (key.db != internal_db && tracked_keys_.wants(key) && state_.shard.serves(key) &&
+             !changes_nothing(entry, op)) {
+    tracked_keys_.wrote(key);
+  }
+}
+
+bool KeyObservers::changes_nothing(const Entry& entry, const Op& op) {
+  const auto* assign = std::get_if<Assign>(&op.change);
+  const CellKind kind = op.key.cell.kind();
+  if (kind == CellKind::stream_state) {
+    return true;  // readers of a group change no entry; XADD, XDEL and XTRIM write other cells, too
+  }
+  if (assign == nullptr || (kind != CellKind::set_element && kind != CellKind::scored_member)) {
+    return false;
+  }
+  const auto now = state_.memtable.read(op.key);
+  if (!now || !is_present(**now)) {
+    return false;
+  }
+  const auto& cell = std::get<DottedCell>(**now);
+  return kind == CellKind::set_element ||
+         ((entry.origin == state_.self || is_strong(entry.origin)) &&
+          cell.winner()->bytes == assign->bytes);
 }
 
 }  // namespace starling::replica

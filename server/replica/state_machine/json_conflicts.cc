@@ -1,14 +1,13 @@
-// Looks for conflicts and orphans where concurrent writes have met in a JSON document. Each op
-// costs a few lookups. A container is walked at most once for an entry.
+#include "server/replica/state_machine/json_conflicts.h"
+
 #include <algorithm>
 #include <set>
-#include <string>
 #include <vector>
 
 #include "crdt/json/editor.h"
 #include "crdt/mutants.h"
+#include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/state_machine/applied_json_cells.h"
-#include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
 namespace {
@@ -36,7 +35,7 @@ void drop_outdated_steps(json::ArraySteps& arrays, json::Cells& cells, std::stri
 
 // The value of a container lies in other cells, so the ConflictFinder cannot show it. The line has
 // the path in place of the name of the cell.
-void Group::compare_json_values(AppliedJsonCells& cells, std::string_view name) {
+void JsonConflicts::compare_values(AppliedJsonCells& cells, std::string_view name) {
   if (json::section_of(name) != json::Section::child || cells.read(name).siblings().size() < 2 ||
       !is_alive(cells, json::container_of(name)) || mutant("json_conflict_silent")) {
     return;
@@ -46,7 +45,7 @@ void Group::compare_json_values(AppliedJsonCells& cells, std::string_view name) 
   std::map<Dot, std::string> scalar_texts;
   const auto text_of = [&](const Sibling& one) -> const std::string& {
     const json::Node node = reader.node_of(name, one, 0);
-    auto& texts = json::is_container(node.kind) ? json_cache_.container_texts : scalar_texts;
+    auto& texts = json::is_container(node.kind) ? cache_.container_texts : scalar_texts;
     const auto [text, is_new] = texts.try_emplace(one.dot);
     return is_new ? text->second = reader.text_of(node) : text->second;
   };
@@ -54,29 +53,28 @@ void Group::compare_json_values(AppliedJsonCells& cells, std::string_view name) 
   const std::string& won = text_of(winner);
   for (const Sibling& sibling : values.siblings()) {
     if (&sibling != &winner && text_of(sibling) != won) {
-      conflicts_.note(
-          {ConflictKind::overwritten,
-           {cells.key(), {CellKind::json_root, reader.path_of(name, json_cache_.array_steps)}},
-           conflict_side(sibling.dot, sibling.hlc, text_of(sibling)),
-           conflict_side(winner.dot, winner.hlc, won)});
+      journal_.note({ConflictKind::overwritten,
+                     {cells.key(), {CellKind::json_root, reader.path_of(name, cache_.array_steps)}},
+                     conflict_side(sibling.dot, sibling.hlc, text_of(sibling)),
+                     conflict_side(winner.dot, winner.hlc, won)});
     }
   }
 }
 
-void Group::note_orphans(const ObjectKey& key, std::string_view prefix) {
+void JsonConflicts::note_orphans(const ObjectKey& key, std::string_view prefix) {
   if (!mutant("json_orphans_stay")) {
     orphans_.note({key, {CellKind::json_node, prefix}});
   }
 }
 
-void Group::look_for_orphans(AppliedJsonCells& cells, std::string_view prefix) {
+void JsonConflicts::look_for_orphans(AppliedJsonCells& cells, std::string_view prefix) {
   if (!json::find_orphans(cells, prefix, 1).empty() || cells.has_failed()) {
     note_orphans(cells.key(), prefix);
   }
 }
 
-void Group::look_at_document(const ObjectKey& key) {
-  json_cache_ = {};
+void JsonConflicts::check_document(const ObjectKey& key) {
+  cache_ = {};
   AppliedJsonCells cells(memtable_, key);
   std::vector<std::string> contested(1);  // begins with the root
   cells.walk({}, [&](std::string_view name, const DottedCell& cell) {
@@ -86,15 +84,15 @@ void Group::look_at_document(const ObjectKey& key) {
     return true;
   });
   for (const std::string& name : contested) {
-    compare_json_values(cells, name);
+    compare_values(cells, name);
   }
   look_for_orphans(cells, {});
 }
 
-void Group::look_at_json_cell(const ObjectKey& key, std::string_view name) {
+void JsonConflicts::check_cell(const ObjectKey& key, std::string_view name) {
   AppliedJsonCells cells(memtable_, key);
   if (is_alive(cells, json::container_of(name))) {
-    compare_json_values(cells, name);
+    compare_values(cells, name);
     look_for_orphans(cells, json::section_of(name) == json::Section::child ? json::sums_of(name)
                                                                            : std::string(name));
   } else if (!cells.read(name).empty() || cells.has_failed()) {
@@ -102,7 +100,7 @@ void Group::look_at_json_cell(const ObjectKey& key, std::string_view name) {
   }
 }
 
-void Group::look_at_json(const Entry& entry) {
+void JsonConflicts::check_entry(const Entry& entry) {
   std::set<ObjectKey> killed;
   // The cells of these need no lookup. Nobody else has written into a container that the entry
   // creates, and one walk finds the rest of a container that it removes.
@@ -113,7 +111,7 @@ void Group::look_at_json(const Entry& entry) {
     const std::string_view name = op.key.cell.subkey();
     if (const auto* const kill = std::get_if<Kill>(&op.change)) {
       if (kill->level != ScopeLevel::key) {
-        json_cache_ = {};
+        cache_ = {};
       } else if (has_json_nodes(memtable_.in_memory(key))) {
         killed.insert(key);
       }
@@ -129,15 +127,15 @@ void Group::look_at_json(const Entry& entry) {
         look_for_orphans(cells, name.substr(0, json::id_bytes));
       }
     } else if (!whole_containers.contains(json::container_of(name))) {
-      drop_outdated_steps(json_cache_.array_steps, cells, name);
+      drop_outdated_steps(cache_.array_steps, cells, name);
       edited.push_back(&op.key);
     }
   }
   for (const CellKey* const cell : edited) {
-    look_at_json_cell(cell->object, cell->cell.subkey());
+    check_cell(cell->object, cell->cell.subkey());
   }
   for (const ObjectKey& key : killed) {
-    look_at_document(key);
+    check_document(key);
   }
 }
 

@@ -1,15 +1,14 @@
-// Finds the entries that may cause a conflict, and compares the cells that they write.
+#include "server/replica/state_machine/conflict_detector.h"
+
 #include <bit>
-#include <set>
-#include <span>
+#include <optional>
 #include <utility>
-#include <variant>
-#include <vector>
 
 #include "crdt/mutants.h"
+#include "server/replica/base/row_keys.h"
+#include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/memtable/counts.h"
 #include "server/replica/memtable/visibility.h"
-#include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
 namespace {
@@ -57,18 +56,18 @@ std::vector<CellName> incremented_fields(const Cells& cells) {
 
 }  // namespace
 
-StoreResult<void> Group::restore_conflicts() {
-  const auto snapshot = store_.snapshot();
+StoreResult<void> ConflictDetector::restore(const Store& store) {
+  const auto snapshot = store.snapshot();
   const auto rows = snapshot->scan(dropped_conflicts_key(), conflict_keys_end());
   for (; rows->valid(); rows->next()) {
-    conflicts_.restore(rows->key(), rows->value());
+    journal_.restore(rows->key(), rows->value());
   }
-  conflicts_.restored();
+  journal_.restored();
   return rows->status();
 }
 
-void Group::note_conflicts_of(const Entry& entry) {
-  if (recovering_ && mutant("replay_notes_nothing")) {
+void ConflictDetector::compare_written_cells(const Entry& entry) {
+  if (state_.is_recovering && mutant("replay_notes_nothing")) {
     return;
   }
   MixedKeys mixed;
@@ -80,7 +79,7 @@ void Group::note_conflicts_of(const Entry& entry) {
       if (kill->level == ScopeLevel::key && killed.insert(op.key.object).second &&
           !mutant("kill_hides_silently")) {
         look_for_conflicts({op.key.object, {CellKind::string_register, {}}}, mixed);
-        for (CellName& field : incremented_fields(memtable_.in_memory(op.key.object))) {
+        for (CellName& field : incremented_fields(state_.memtable.in_memory(op.key.object))) {
           look_for_conflicts({op.key.object, std::move(field)}, mixed);
         }
       }
@@ -99,7 +98,7 @@ void Group::note_conflicts_of(const Entry& entry) {
 // gone. No client reads during a replay, so the replica itself reads these cells. It does the same
 // for cells that a replay left undecided, because a client may have seen them before the crash
 // (seed 1948).
-void Group::note_conflicts_before(const Entry& entry) {
+void ConflictDetector::compare_undecided_cells(const Entry& entry) {
   MixedKeys mixed;
   std::set<ObjectKey> killed;
   for (const Op& op : entry.ops) {
@@ -107,11 +106,11 @@ void Group::note_conflicts_before(const Entry& entry) {
     if (kill != nullptr && kill->level != ScopeLevel::key) {
       if (!mutant("flush_decides_nothing")) {
         const bool one = kill->level == ScopeLevel::database;
-        const auto objects =
-            memtable_.generations().undecided(one ? std::optional(op.key.object.db) : std::nullopt);
+        const auto objects = state_.memtable.generations().undecided(
+            one ? std::optional(op.key.object.db) : std::nullopt);
         killed.insert(objects.begin(), objects.end());
       }
-    } else if (memtable_.generations().is_undecided(op.key.object)) {
+    } else if (state_.memtable.generations().is_undecided(op.key.object)) {
       if (kill != nullptr) {
         killed.insert(op.key.object);
       } else {
@@ -127,93 +126,112 @@ void Group::note_conflicts_before(const Entry& entry) {
   }
 }
 
-void Group::note_undecided(const ObjectKey& object, MixedKeys& mixed) {
-  for (const CellName& name : memtable_.generations().undecided(object)) {
+void ConflictDetector::note_undecided(const ObjectKey& object, MixedKeys& mixed) {
+  for (const CellName& name : state_.memtable.generations().undecided(object)) {
     note_undecided(CellKey{object, name}, mixed);
   }
 }
 
-void Group::note_undecided(const CellKey& key, MixedKeys& mixed) {
+void ConflictDetector::note_undecided(const CellKey& key, MixedKeys& mixed) {
   if (!is_value(key.cell.kind())) {
     return;
   }
-  if (!recovering_ && !replay_left_undecided_) {
+  if (!state_.is_recovering && !replay_left_undecided_) {
     look_for_conflicts(key, mixed);
-  } else if (const auto look = memtable_.look(key.object)) {
+  } else if (const auto look = state_.memtable.look(key.object)) {
     if (std::popcount(look->types) > 1) {
       mixed.insert(key.object);
     }
-    compare_what_is_read(key);
+    compare_values_of(key);
   }
 }
 
-void Group::look_for_conflicts(const CellKey& key, MixedKeys& mixed) {
-  const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
-  const ConflictFinder finder(streams_, note);
+void ConflictDetector::look_for_conflicts(const CellKey& key, MixedKeys& mixed) {
+  const ConflictFinder::Note note = [this](Conflict line) { journal_.note(std::move(line)); };
+  const ConflictFinder finder(state_.streams, note);
   static const OriginTotals no_increments;
-  const Cells cells = memtable_.in_memory(key.object);
+  const Cells cells = state_.memtable.in_memory(key.object);
   const CellView cell = cells.find(key.cell);
   if (!cells.is_complete()) {
-    memtable_.generations().leave_undecided(key.object);
-    if (is_register(key.cell.kind()) && !cell.state.is_partial && !stands_alone(cell, origins_)) {
-      finder.compare(key.object, key.cell, std::get<DottedCell>(decode_value(cell, origins_)),
+    state_.memtable.generations().leave_undecided(key.object);
+    if (is_register(key.cell.kind()) && !cell.state.is_partial &&
+        !stands_alone(cell, state_.origins)) {
+      finder.compare(key.object, key.cell, std::get<DottedCell>(decode_value(cell, state_.origins)),
                      no_increments);
     }
     return;
   }
   const Kinds kinds(cells);
-  if (!kinds.increments && !kinds.several_types && stands_alone(cell, origins_)) {
+  if (!kinds.increments && !kinds.several_types && stands_alone(cell, state_.origins)) {
     return;
   }
   if (kinds.several_types) {
     mixed.insert(key.object);
   }
-  compare_what_is_read(key);
+  compare_values_of(key);
 }
 
-void Group::note_conflicts_in(const std::vector<CellKey>& cells) {
+void ConflictDetector::compare_cells(const std::vector<CellKey>& cells) {
   std::set<ObjectKey> compared;
   std::set<ObjectKey> documents;
   for (const CellKey& key : cells) {
-    compare_what_is_read(key);
+    compare_values_of(key);
     if (compared.insert(key.object).second) {
       compare_types(key.object);
     }
     if (is_json(key.cell.kind()) && documents.insert(key.object).second) {
-      look_at_document(key.object);
+      json_.check_document(key.object);
     }
-    memtable_.eviction().evict();
+    state_.memtable.eviction().evict();
   }
 }
 
-void Group::compare_what_is_read(const CellKey& key) {
+void ConflictDetector::compare_values_of(const CellKey& key) {
   const auto name = register_of(key.cell);
   if (!name) {
     return;
   }
-  const auto base = memtable_.read({key.object, *name});
+  const auto base = state_.memtable.read({key.object, *name});
   if (!base) {
     return;  // the next read reports the error
   }
-  const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
-  const ConflictFinder finder(streams_, note);
+  const ConflictFinder::Note note = [this](Conflict line) { journal_.note(std::move(line)); };
+  const ConflictFinder finder(state_.streams, note);
   const auto kept = std::get<DottedCell>(**base);
   const auto other = increments_of(*name);
   if (!other) {
     finder.compare(key.object, *name, kept, OriginTotals{});
-  } else if (const auto increments = memtable_.read({key.object, *other})) {
+  } else if (const auto increments = state_.memtable.read({key.object, *other})) {
     finder.compare(key.object, *name, kept, std::get<OriginTotals>(**increments));
   }
 }
 
-void Group::compare_types(const ObjectKey& object) {
+void ConflictDetector::compare_types(const ObjectKey& object) {
   VisibleType shown;
-  const auto seen = memtable_.for_each(
+  const auto seen = state_.memtable.for_each(
       object, CellName::first_at(CellKind{0}), CellKind{0xFF},
       [&](const CellName& cell, const CellValue& value) { return shown.see(cell, value); });
   if (seen) {
-    const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
-    ConflictFinder(streams_, note).compare(object, shown);
+    const ConflictFinder::Note note = [this](Conflict line) { journal_.note(std::move(line)); };
+    ConflictFinder(state_.streams, note).compare(object, shown);
+  }
+}
+
+void ConflictDetector::end_replay() {
+  replay_left_undecided_ = state_.memtable.generations().any_undecided();
+  journal_.forget_counts();
+}
+
+void ConflictDetector::checkpoint_done(const CheckpointDone& done) {
+  journal_.rows_written(!done.error);
+  for (const Conflict& conflict : done.conflicts) {
+    journal_.note_stored(conflict);
+  }
+  if (done.conflicts_dropped > 0 && !done.error) {
+    journal_.note_dropped(done.conflicts_dropped, done.conflicts_dropped_up_to);
+  }
+  if (!done.error) {
+    replay_left_undecided_ = false;
   }
 }
 

@@ -1,10 +1,9 @@
-// Tells the parts of key eviction about the changes of an entry (R12).
+#include "server/replica/state_machine/eviction_tracker.h"
+
 #include <algorithm>
-#include <vector>
 
 #include "crdt/internal_db.h"
-#include "server/replica/state_machine/data_survey.h"
-#include "server/replica/state_machine/group.h"
+#include "crdt/mutants.h"
 
 namespace starling::replica {
 namespace {
@@ -28,31 +27,31 @@ bool concerns_all_keys(const Op& op) {
 
 }  // namespace
 
-void Group::adopt_policy(const DataBound& bound) {
+void EvictionTracker::set_bound(const DataBound& bound) {
   policy_ = bound.max_bytes == 0 ? EvictionPolicy::noeviction : bound.policy;
   bound.max_bytes == 0 ? data_size_.turn_off() : data_size_.turn_on();
   restart_measuring();
 }
 
-void Group::restart_measuring() {
+void EvictionTracker::restart_measuring() {
   data_size_.restart();
-  volatile_keys_ = VolatileKeys(is_volatile(policy_) ? limits_.memtable.memory_bytes / 8 : 0);
+  volatile_keys_ = VolatileKeys(is_volatile(policy_) ? memory_bytes_ / 8 : 0);
 }
 
-bool Group::is_stored_and_not_evicted(const ObjectKey& key) {
-  if (!memtable_.exists(key).value_or(true)) {
+bool EvictionTracker::is_stored_and_not_evicted(const ObjectKey& key) {
+  if (!state_.memtable.exists(key).value_or(true)) {
     return false;
   }
-  if (eviction_marks_.empty()) {
+  if (marks_.empty()) {
     return true;
   }
-  const auto deadline = memtable_.read(key, {CellKind::deadline, {}});
-  return !deadline || !eviction_marks_.cover(std::get<DottedCell>(**deadline));
+  const auto deadline = state_.memtable.read(key, {CellKind::deadline, {}});
+  return !deadline || !marks_.cover(std::get<DottedCell>(**deadline));
 }
 
 // After a partition both sides may have evicted a key.
-std::vector<const ObjectKey*> Group::evicted_by(const Entry& entry) {
-  const bool may_be_gone = is_concurrent(entry);
+std::vector<const ObjectKey*> EvictionTracker::evicted_by(const Entry& entry) {
+  const bool may_be_gone = state_.is_concurrent(entry);
   std::vector<const ObjectKey*> keys;
   for (const Op& op : entry.ops) {
     if (evicts_key(op) && (!may_be_gone || is_stored_and_not_evicted(op.key.object))) {
@@ -62,15 +61,15 @@ std::vector<const ObjectKey*> Group::evicted_by(const Entry& entry) {
   return keys;
 }
 
-void Group::note_evictions(const Entry& entry) {
+void EvictionTracker::note_evictions(const Entry& entry) {
   constexpr std::uint64_t max_evicted_bytes = std::uint64_t{1} << 40;  // no sum overflows
   std::vector<std::uint64_t> hashes;
   for (const ObjectKey* key : evicted_by(entry)) {
     volatile_keys_.erase(hashes.emplace_back(hash_key(*key)));
   }
-  eviction_marks_.add(entry);
-  peer_evictions_ += entry.origin != self_ ? 1 : 0;
-  evicted_keys_ += recovering_ ? 0 : hashes.size();
+  marks_.add(entry);
+  peer_evictions_ += entry.origin != state_.self ? 1 : 0;
+  evicted_keys_ += state_.is_recovering ? 0 : hashes.size();
   if (data_size_.is_on() && !hashes.empty()) {
     const auto bytes = static_cast<std::int64_t>(std::min(entry.evicted_bytes, max_evicted_bytes));
     data_size_.note_evictions(
@@ -78,7 +77,7 @@ void Group::note_evictions(const Entry& entry) {
   }
 }
 
-void Group::note_sizes_and_uses(const Entry& entry) {
+void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
   const ObjectKey* key = nullptr;
   std::uint64_t key_hash = 0;
   bool is_written = false;
@@ -103,13 +102,13 @@ void Group::note_sizes_and_uses(const Entry& entry) {
     const bool is_first_write = !is_written && (std::holds_alternative<Assign>(op.change) ||
                                                 std::holds_alternative<Increment>(op.change));
     // Other policies read the neighbours of a new key anyway, for their samples.
-    if (is_first_write && volatile_keys_.is_on() && shard_.serves(*key) &&
-        (is_killed || memtable_.is_nowhere(*key) ||
-         memtable_.in_memory(*key).existence() == Presence::absent ||
+    if (is_first_write && volatile_keys_.is_on() && state_.shard.serves(*key) &&
+        (is_killed || state_.memtable.is_nowhere(*key) ||
+         state_.memtable.in_memory(*key).existence() == Presence::absent ||
          (kind == CellKind::string_register && data_size_.large_key(key_hash) != nullptr))) {
       data_size_.note_new_key(*key, key_hash);
     }
-    data_size_.note(op, key_hash, is_first_write, entry.origin == self_);
+    data_size_.note(op, key_hash, is_first_write, entry.origin == state_.self);
     if (is_kill || is_deadline(kind)) {
       note_deadline(entry, op, key_hash);
     }
@@ -130,10 +129,10 @@ void Group::note_sizes_and_uses(const Entry& entry) {
 }
 
 // `op` sets or removes the deadline of its key or field.
-void Group::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash) {
+void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash) {
   const auto* const assign = std::get_if<Assign>(&op.change);
   std::int64_t deadline = assign != nullptr ? decode_deadline(assign->bytes) : never_expires;
-  if (const DeadlineOffsets* const offsets = memtable_.offsets()) {
+  if (const DeadlineOffsets* const offsets = state_.memtable.offsets()) {
     deadline = offsets->local(entry.origin, deadline);
   }
   data_size_.note_deadline(key_hash, op.key.cell.kind(), deadline);
@@ -141,11 +140,20 @@ void Group::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_ha
     return;
   }
   if (deadline != never_expires && volatile_keys_.is_on() &&
-      is_evictable(*this, policy_, op.key.object, deadline)) {
+      is_evictable(policy_, op.key.object, deadline)) {
     volatile_keys_.put({key_hash, deadline});
   } else {
     volatile_keys_.erase(key_hash);
   }
+}
+
+bool EvictionTracker::is_evictable(EvictionPolicy policy, const ObjectKey& key,
+                                   const std::optional<std::int64_t>& deadline) const {
+  const strong::Settings* const rules = state_.strong.rules();
+  return policy != EvictionPolicy::noeviction &&
+         (deadline || !is_volatile(policy) || mutant("evicts_keys_without_ttl")) &&
+         key.db != internal_db && state_.shard.serves(key) &&
+         (rules == nullptr || rules->rule_of(key) == nullptr);
 }
 
 }  // namespace starling::replica

@@ -1,10 +1,8 @@
-// The gate: an entry of another node becomes state once everything that it depends on is there.
+#include "server/replica/state_machine/entry_admission.h"
+
 #include <algorithm>
-#include <utility>
-#include <vector>
 
 #include "crdt/mutants.h"
-#include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
 namespace {
@@ -25,20 +23,20 @@ void prefetch_targets(RunReader reader, const MemTable& memtable) {
 
 }  // namespace
 
-Group::Admitted Group::admit(Run run, std::uint64_t unix_ms) {
-  memtable_.eviction().evict();
-  Admitted admitted = admit_one(std::move(run), unix_ms);
+Admitted EntryAdmission::admit(Run run, EntrySink& sink, std::uint64_t unix_ms) {
+  state_.memtable.eviction().evict();
+  Admitted admitted = admit_one(std::move(run), sink, unix_ms);
   // A run that has to queue pays for a step, so that the buffer empties faster than it fills.
   if (admitted.admission == Admission::applied || has_more_to_admit_) {
-    admitted.entries += admit_held(unix_ms);
+    admitted.entries += admit_held(sink, unix_ms);
   }
   return admitted;
 }
 
 // Tries the first held run of every origin, until a round applies nothing.
-std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
+std::uint64_t EntryAdmission::admit_held(EntrySink& sink, std::uint64_t unix_ms) {
   // A step takes a few milliseconds. The small buffers of tests also need many steps.
-  const std::size_t step_bytes = std::min<std::size_t>(64u << 10, limits_.hold_bytes / 128);
+  const std::size_t step_bytes = std::min<std::size_t>(64u << 10, hold_bytes_ / 128);
   std::uint64_t entries = 0;
   const std::size_t bytes_before = held_.bytes();
   has_more_to_admit_ = false;
@@ -46,8 +44,8 @@ std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
   for (bool moved = true; moved;) {
     moved = false;
     for (const Origin& origin : held_.origins()) {
-      while (auto next = held_.take(origin, applied_.at(origin) + 1)) {
-        const Admitted admitted = admit_one(std::move(*next), unix_ms);
+      while (auto next = held_.take(origin, state_.applied.at(origin) + 1)) {
+        const Admitted admitted = admit_one(std::move(*next), sink, unix_ms);
         entries += admitted.entries;
         is_locked = is_locked || admitted.is_locked;
         if (admitted.admission == Admission::applied) {
@@ -66,26 +64,26 @@ std::uint64_t Group::admit_held(std::uint64_t unix_ms) {
   return entries;
 }
 
-Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
+Admitted EntryAdmission::admit_one(Run run, EntrySink& sink, std::uint64_t unix_ms) {
   const Origin origin = run.origin;
   Admitted admitted;
-  if (run.last <= applied_.at(origin) || applied_.covers({origin, run.last})) {
+  if (run.last <= state_.applied.at(origin) || state_.applied.covers({origin, run.last})) {
     ++duplicates_;
     return admitted;
   }
   const auto hold = [&](Run rest) {
     const bool held = admitted.is_locked
-                          ? held_.hold_ready(std::move(rest), applied_.at(origin) + 1)
+                          ? held_.hold_ready(std::move(rest), state_.applied.at(origin) + 1)
                           : held_.hold(std::move(rest));
     admitted.admission = admitted.entries > 0 ? Admission::applied
                          : held               ? Admission::held
                                               : Admission::dropped;
     return admitted;
   };
-  if (run.first > applied_.at(origin) + 1) {
+  if (run.first > state_.applied.at(origin) + 1) {
     return hold(std::move(run));
   }
-  OriginStream& stream = streams_[origin];
+  OriginStream& stream = state_.streams[origin];
   const auto stall = [&](std::string problem) {
     stalled_[origin] = problem;
     admitted.admission = admitted.entries > 0 ? Admission::applied : Admission::stalled;
@@ -104,7 +102,7 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     if (reader.last() <= stream.n) {
       continue;
     }
-    if (!recovering_ && (full() || (peers_paused_ && !mutant("install_no_barrier")))) {
+    if (!state_.is_recovering && (sink.full() || (is_paused_ && !mutant("install_no_barrier")))) {
       return hold(std::move(run));  // until memory is free (R5.2) or the state transfer ends (R5.5)
     }
     if (reader.first() != stream.n + 1) {
@@ -115,7 +113,7 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
     }
     // The entry before this one was applied, so its dependencies are here.
     const VersionVector& unchecked = admitted.entries == 0 ? parsed.entry.deps : parsed.fresh_deps;
-    if (!unchecked.leq(applied_) && !mutant("no_causal") &&
+    if (!unchecked.leq(state_.applied) && !mutant("no_causal") &&
         (admitted.entries == 0 || !mutant("gate_trusts_run"))) {
       // Hold the rest of the run. If the hold buffer is full, the run is dropped, and pulled again
       // once its dependencies are here.
@@ -129,9 +127,9 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
       return stall("this node has more of a process that has ended than the others agreed on");
     }
     // A restored directory may serve clients before it has the rules again (R10.6).
-    if (const Op* op = strong_.rules() != nullptr && !is_strong(origin) && !recovering_ &&
-                               !mutant("gate_admits_strong_keys")
-                           ? first_strong_op(parsed.entry.ops, false)
+    if (const Op* op = state_.strong.rules() != nullptr && !is_strong(origin) &&
+                               !state_.is_recovering && !mutant("gate_admits_strong_keys")
+                           ? state_.first_strong_op(parsed.entry.ops, false)
                            : nullptr) {
       admitted.breaks_rule = true;
       return stall(wrote_strong_key(op->key.object));
@@ -142,39 +140,35 @@ Group::Admitted Group::admit_one(Run run, std::uint64_t unix_ms) {
       return hold(std::move(run));
     }
     if (admitted.entries++ % prefetched_entries == 0) {
-      prefetch_targets(reader, memtable_);
+      prefetch_targets(reader, state_.memtable);
     }
-    accept(parsed, reader.bytes(), stream, unix_ms);
+    sink.accept(parsed, reader.bytes(), stream, unix_ms);
+    entries_from_peers_ += state_.is_recovering ? 0 : 1;
   }
   stalled_.erase(origin);
   admitted.admission = admitted.entries > 0 ? Admission::applied : Admission::duplicate;
   return admitted;
 }
 
-void Group::accept(ParsedEntry& parsed, std::string_view bytes, OriginStream& stream,
-                   std::uint64_t unix_ms) {
-  Entry& entry = parsed.entry;
-  record_.begin_run(entry.origin, entry.first, stream);
-  record_.add(entry.last(), bytes);
-  advance_stream(stream, parsed, bytes);
-  origins_.intern(entry.origin);
-  clock_.observe(entry.hlc, unix_ms);
-  const std::vector<ObjectKey> expired = tell(entry, /*is_own=*/false);
-  apply(entry);
-  tell_expired(expired);
-  ++entries_from_peers_;
-}
-
 // True if the entries that this node has of the sealed origins do not match the seal. Such entries
 // come from a process that ran on unnoticed, or from a member that was forgotten.
-bool Group::contradicts(const Entry& entry) const {
+bool EntryAdmission::contradicts(const Entry& entry) const {
   const auto* seal = std::get_if<Seal>(&entry.ops.front().change);
-  return seal != nullptr && std::ranges::any_of(streams_, [&](const auto& of) {
+  return seal != nullptr && std::ranges::any_of(state_.streams, [&](const auto& of) {
            const auto& [origin, stream] = of;
            return origin.node == seal->node && origin.epoch <= seal->epoch && stream.n > 0 &&
                   std::ranges::find(seal->ends, End{origin, stream.n, stream.hash}) ==
                       seal->ends.end();
          });
+}
+
+void EntryAdmission::drop_sealed() {
+  const auto sealed = [&](const auto& of) { return state_.applied.sealed(of.first); };
+  std::erase_if(awaited_, sealed);
+  std::erase_if(stalled_, sealed);
+  for (const auto& seal : state_.applied.seals()) {
+    held_.drop(seal.node, seal.epoch);
+  }
 }
 
 }  // namespace starling::replica
