@@ -102,7 +102,9 @@ void ConsumerGroup::remove_all(const std::string& prefix) {
 
 // ---------------------------------------------------------------- the group
 
-DeliveredEntries ConsumerGroup::known(const StreamId& upto) const { return {upto, tx_.context()}; }
+DeliveredEntries ConsumerGroup::known(const StreamId& upto) const {
+  return {upto, tx_.causal_context()};
+}
 
 DeliveredEntries ConsumerGroup::skipped(const StreamId& last) const {
   return last > Stream(object_).state().last ? DeliveredEntries{last, std::nullopt} : known(last);

@@ -322,7 +322,7 @@ void Object::replace_keeping_ttl(ObjectType type, const std::function<void()>& w
     });
     return;
   }
-  const VersionVector seen = tx_.context();
+  const VersionVector seen = tx_.causal_context();
   tx_.keep_in_one_entry([&] {
     types_ = 0;
     show(type);

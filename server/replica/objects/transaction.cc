@@ -177,42 +177,42 @@ const OriginTotals& Transaction::totals(const ObjectKey& object, const CellName&
   return std::get<OriginTotals>(read(object, name));
 }
 
-VersionVector Transaction::context() const {
-  VersionVector context = applied_ == nullptr ? VersionVector() : *applied_;
+VersionVector Transaction::causal_context() const {
+  VersionVector context = context_.applied == nullptr ? VersionVector() : *context_.applied;
   if (const std::uint64_t last = first_ + ops_.size() - 1; last > 0) {
     context.advance({origin_, last});
   }
   return context;
 }
 
-const FeatureRules Transaction::no_feature_rules{};
+const FeatureRules TransactionContext::no_feature_rules{};
 
 bool Transaction::may_write_format_2() {
-  if (!feature_rules_->problem.empty()) {
-    fail({StoreError::Code::refused, feature_rules_->problem});
+  if (!context_.feature_rules->problem.empty()) {
+    fail({StoreError::Code::refused, context_.feature_rules->problem});
   }
-  return feature_rules_->problem.empty();
+  return context_.feature_rules->problem.empty();
 }
 
 bool Transaction::may_write_level_6() {
-  if (!feature_rules_->level_6_problem.empty()) {
-    fail({StoreError::Code::refused, feature_rules_->level_6_problem});
+  if (!context_.feature_rules->level_6_problem.empty()) {
+    fail({StoreError::Code::refused, context_.feature_rules->level_6_problem});
   }
-  return feature_rules_->level_6_problem.empty();
+  return context_.feature_rules->level_6_problem.empty();
 }
 
 // ---------------------------------------------------------------- long commands
 
 bool Transaction::spend(std::size_t steps) {
-  if (!steps_left_) {
+  if (!request_.steps_left) {
     return true;
   }
-  if (*steps_left_ < steps) {
-    too_long_ = true;
+  if (*request_.steps_left < steps) {
+    request_.too_long = true;
     error_ = stopped();
     return false;
   }
-  *steps_left_ -= steps;
+  *request_.steps_left -= steps;
   return true;
 }
 
@@ -252,7 +252,7 @@ void Transaction::run_off_thread(const std::function<void()>& work) {
 }
 
 bool Transaction::await_checkpoint() {
-  return !error_ && spend(SIZE_MAX) && turns() != nullptr && long_run_->await_checkpoint();
+  return !error_ && spend(SIZE_MAX) && turns() != nullptr && request_.long_run->await_checkpoint();
 }
 
 void Transaction::together(const std::function<void()>& write) {
@@ -263,18 +263,18 @@ void Transaction::together(const std::function<void()>& write) {
 }
 
 void Transaction::keep_in_one_entry(const std::function<void()>& write) {
-  const bool had_parts = std::exchange(has_parts_, false);
+  const bool had_parts = std::exchange(request_.has_parts, false);
   write();
   if (!fits_entry()) {
     stop_too_large();
   }
-  has_parts_ = had_parts;
+  request_.has_parts = had_parts;
 }
 
 void Transaction::part() {
   constexpr std::size_t most_bytes = 256u << 10;
   if (spend(1) && writes_parts() && walks_ == 0 &&
-      (ops_.size() >= long_run_->ops_per_part() || bytes_ >= most_bytes)) {
+      (ops_.size() >= request_.long_run->ops_per_part() || bytes_ >= most_bytes)) {
     if (mutant("part_drops_op")) {
       ops_.pop_back();
     }
@@ -285,13 +285,13 @@ void Transaction::part() {
 // The overlay ends with its part, and the command must not see the hidden fields again.
 void Transaction::write_part() {
   write_all_hidden(std::nullopt, false);
-  long_run_->write_part(*this);
+  request_.long_run->write_part(*this);
 }
 
 void Transaction::note_written() {
   for (const Op& op : ops_) {
-    if (long_run_->written.empty() || long_run_->written.back() != op.key.object) {
-      long_run_->written.push_back(op.key.object);
+    if (request_.long_run->written.empty() || request_.long_run->written.back() != op.key.object) {
+      request_.long_run->written.push_back(op.key.object);
     }
   }
 }
@@ -526,7 +526,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   std::optional<CellName> next = std::max(from, CellName::first_at(CellKind::string_totals));
   const auto collect_batch = [&](const CellName& name, const CellValue& value) {
     constexpr std::size_t max_batch = 4096;
-    if (writes_parts() && totals.size() > std::max(max_batch, long_run_->ops_per_part())) {
+    if (writes_parts() && totals.size() > std::max(max_batch, request_.long_run->ops_per_part())) {
       next = name;
       return MemTable::Walk::stop;
     }
@@ -536,7 +536,7 @@ void Transaction::kill(const ObjectKey& object, bool expired, const CellName& fr
   };
   do {
     for_each(object, *std::exchange(next, std::nullopt), CellKind{0xFF}, std::cref(collect_batch));
-    if (writes_parts() && totals.size() > long_run_->ops_per_part()) {
+    if (writes_parts() && totals.size() > request_.long_run->ops_per_part()) {
       remove_counted_items(object, totals);
     }
   } while (next && end_part());

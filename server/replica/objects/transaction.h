@@ -56,6 +56,20 @@ struct FeatureRules {
   std::string level_7_problem{};  // and for several values of a register in one write
 };
 
+// The state of the group on which a transaction depends, besides the memtable. All pointers must
+// outlive the transaction. The defaults suit a transaction that only reads.
+struct TransactionContext {
+  static const FeatureRules no_feature_rules;  // they allow every write
+
+  const VersionVector* applied = nullptr;  // V before the entry
+  const FeatureRules* feature_rules = &no_feature_rules;
+  GroupStarts* group_starts =
+      nullptr;  // where reads of consumer groups start; null: at the first entry
+  const EvictionMarks* eviction_marks = nullptr;
+  bool is_policy_volatile = false;  // the eviction policy removes only keys with a TTL
+  bool is_single_node = false;      // the cluster has no other member
+};
+
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
 // takes the next dot. Later commands of the same entry see the changes of earlier ones. To undo
 // everything, discard the transaction.
@@ -70,8 +84,13 @@ class Transaction {
   // `first`: the n of the first dot. `now_ms`: the time that decides which keys have expired (unix
   // ms).
   Transaction(MemTable& memtable, const Origin& origin, std::uint64_t first, Hlc hlc,
-              std::int64_t now_ms = 0)
-      : memtable_(memtable), origin_(origin), first_(first), hlc_(hlc), now_ms_(now_ms) {}
+              std::int64_t now_ms = 0, const TransactionContext& context = {})
+      : memtable_(memtable),
+        origin_(origin),
+        first_(first),
+        hlc_(hlc),
+        now_ms_(now_ms),
+        context_(context) {}
 
   [[nodiscard]] const std::optional<StoreError>& error() const { return error_; }
 
@@ -79,7 +98,7 @@ class Transaction {
   // Call this before each command of a client. From then on --command-memory bounds the copies of
   // that command together with the ops of the entry. The node's own writes have no such limit.
   void begin_command() {
-    is_limited_ = true;
+    request_.is_limited = true;
     if (charged_bytes_ > 0) {
       end_copies();
     }
@@ -95,19 +114,19 @@ class Transaction {
   // Stops the command when it reads more cells than this. Then `too_long` is true, and the command
   // runs again as a long command. So it must have no effects outside the transaction before its
   // end.
-  void limit_steps(std::size_t steps) { steps_left_ = steps; }
-  [[nodiscard]] bool too_long() const { return too_long_; }
+  void limit_steps(std::size_t steps) { request_.steps_left = steps; }
+  [[nodiscard]] bool too_long() const { return request_.too_long; }
   // True if the command was stopped and has to run again. Its results so far are useless.
   [[nodiscard]] bool must_retry() const {
-    return too_long_ || (error_ && error_->code == StoreError::Code::would_block);
+    return request_.too_long || (error_ && error_->code == StoreError::Code::would_block);
   }
   // Makes the command a long command, which pauses through `run`.
-  void take_turns(LongRun& run) { long_run_ = &run; }
-  [[nodiscard]] bool is_long() const { return long_run_ != nullptr; }
+  void take_turns(LongRun& run) { request_.long_run = &run; }
+  [[nodiscard]] bool is_long() const { return request_.long_run != nullptr; }
   // Like `step`, but a long command first writes its ops so far, so that it can pause.
   bool end_part();
   // For a command that may still be refused after its first write: even a long one has no parts.
-  void keep_in_one_entry() { has_parts_ = false; }
+  void keep_in_one_entry() { request_.has_parts = false; }
   // The same for the ops so far and those of `write`. Later ops may go into further parts.
   void keep_in_one_entry(const std::function<void()>& write);
   // Begins a new entry after a pause, because other commands may have written meanwhile. Requires
@@ -133,31 +152,25 @@ class Transaction {
   // True if the cluster has no other member. Then no concurrent remove can exist, and SADD need not
   // write an existing element again. A node that joins later first takes over everything. Also true
   // in a batch, because strong keys have one writer.
-  [[nodiscard]] bool alone() const { return alone_ || is_batch(); }
-  void be_alone(bool alone) { alone_ = alone; }
-  // V before this entry. It must outlive the transaction.
-  void has_seen(const VersionVector& applied) { applied_ = &applied; }
+  [[nodiscard]] bool alone() const { return context_.is_single_node || is_batch(); }
+  // A node may join while a long command pauses.
+  void be_alone(bool alone) { context_.is_single_node = alone; }
   // The context of the trace to which the writes belong; empty: none is recorded. It must outlive
   // the transaction.
-  void belongs_to(std::string_view trace) { trace_ = trace; }
-  [[nodiscard]] std::string_view trace() const { return trace_; }
+  void belongs_to(std::string_view trace) { request_.trace = trace; }
+  [[nodiscard]] std::string_view trace() const { return request_.trace; }
   void mark_as_blocking_pop() { is_blocking_pop_ = true; }
   [[nodiscard]] bool is_blocking_pop() const { return is_blocking_pop_; }
-  // `rules` must outlive the transaction. Without rules it may write everything.
-  void set_feature_rules(const FeatureRules& rules) { feature_rules_ = &rules; }
-  [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : feature_rules_->tag; }
+  [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : context_.feature_rules->tag; }
   // False if a member does not know the data of format 2 yet. The transaction then has an error.
   [[nodiscard]] bool may_write_format_2();
   // The same for the types of feature level 6. `Object::create` calls it.
   bool may_write_level_6();
   [[nodiscard]] const std::string& level_7_problem() const {
-    return feature_rules_->level_7_problem;
+    return context_.feature_rules->level_7_problem;
   }
-  [[nodiscard]] bool may_write_format_4() const { return feature_rules_->allows_format_4; }
-  // Where reads of consumer groups start; null: at the first entry. It must outlive the
-  // transaction.
-  void read_groups_from(GroupStarts& starts) { group_starts_ = &starts; }
-  [[nodiscard]] GroupStarts* group_starts() const { return group_starts_; }
+  [[nodiscard]] bool may_write_format_4() const { return context_.feature_rules->allows_format_4; }
+  [[nodiscard]] GroupStarts* group_starts() const { return context_.group_starts; }
   [[nodiscard]] std::int64_t now_ms() const { return now_ms_; }
   [[nodiscard]] Hlc hlc() const { return hlc_; }
   [[nodiscard]] const Origin& origin() const { return origin_; }  // the writer
@@ -170,30 +183,27 @@ class Transaction {
       uses_->note_use(hash_key(key));
     }
   }
-  // `marks` must outlive the transaction. `is_volatile`: the policy evicts only keys with a TTL.
-  void follow_eviction(const EvictionMarks& marks, bool is_volatile) {
-    eviction_marks_ = &marks;
-    is_policy_volatile_ = is_volatile;
-  }
   // True if an eviction has hidden the key, and expiry has not deleted it yet.
   [[nodiscard]] bool is_evicted(const ObjectKey& key) {
-    return eviction_marks_ != nullptr && !eviction_marks_->empty() &&
-           eviction_marks_->cover(dotted(key, {CellKind::deadline, {}}));
+    return context_.eviction_marks != nullptr && !context_.eviction_marks->empty() &&
+           context_.eviction_marks->cover(dotted(key, {CellKind::deadline, {}}));
   }
   // True if another member may be evicting a key only because it has a TTL.
-  [[nodiscard]] bool may_race_volatile_eviction() const { return is_policy_volatile_ && !alone(); }
+  [[nodiscard]] bool may_race_volatile_eviction() const {
+    return context_.is_policy_volatile && !alone();
+  }
   // The kills and deadlines of the entry are evictions, and one more has this size.
   void count_evicted(std::uint64_t bytes) { evicted_bytes_ += bytes; }
   [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
 
   // -- strong keys (transaction_batch.cc) --
   // Null: any key may be read. The guard must outlive its request.
-  void set_guard(KeyGuard* guard) { guard_ = guard; }
-  [[nodiscard]] KeyGuard* guard() const { return guard_; }
+  void set_guard(KeyGuard* guard) { request_.guard = guard; }
+  [[nodiscard]] KeyGuard* guard() const { return request_.guard; }
   // Call these before a command uses a key, or flushes a database (nullopt: all). The transaction
   // fails if its guard objects.
   void touch(const ObjectKey& key) {
-    if (guard_ != nullptr && !error_ && !guard_->allows(key)) [[unlikely]] {
+    if (request_.guard != nullptr && !error_ && !request_.guard->allows(key)) [[unlikely]] {
       stop_for_guard();
     }
   }
@@ -207,7 +217,7 @@ class Transaction {
   [[nodiscard]] std::int64_t stored_deadline(std::int64_t unix_ms) const;
 
   // V before this entry, and the ops of the entry so far (R1.3).
-  [[nodiscard]] VersionVector context() const;
+  [[nodiscard]] VersionVector causal_context() const;
 
   // Returns a cell with the changes of this entry; empty if there is none. The reference is valid
   // until the next call.
@@ -326,15 +336,17 @@ class Transaction {
   // Writes the hidden changes of a field. Returns false if there are none.
   bool write_hidden_field(const ObjectKey& object, std::string_view field);
   // For expiry itself: fields with deadlines up to this time are deleted, and none are hidden.
-  void expire_through(std::int64_t unix_ms) { expires_through_ms_ = unix_ms; }
-  [[nodiscard]] std::optional<std::int64_t> expires_through() const { return expires_through_ms_; }
+  void expire_through(std::int64_t unix_ms) { request_.expires_through_ms = unix_ms; }
+  [[nodiscard]] std::optional<std::int64_t> expires_through() const {
+    return request_.expires_through_ms;
+  }
 
   [[nodiscard]] std::size_t op_count() const { return ops_.size(); }
   [[nodiscard]] std::span<const Op> ops() const { return ops_; }
   // The objects that earlier entries of this long command have changed. `ops` has only the ops of
   // the present entry.
   [[nodiscard]] std::span<const ObjectKey> written_in_parts() const {
-    return long_run_ != nullptr ? long_run_->written : std::span<const ObjectKey>();
+    return request_.long_run != nullptr ? request_.long_run->written : std::span<const ObjectKey>();
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool fits_entry() const {
@@ -347,7 +359,7 @@ class Transaction {
   // so nothing here may refer to these ops any more.
   void take_ops(std::vector<Op>& ops) {
     pending_.clear();
-    if (long_run_ != nullptr) {
+    if (request_.long_run != nullptr) {
       note_written();
     }
     ops_.swap(ops);
@@ -361,11 +373,25 @@ class Transaction {
   void reuse(std::vector<Op>& empty) { ops_.swap(empty); }
 
  private:
+  // The settings of one request. A batch has several requests, and resets these between them.
+  struct Request {
+    std::optional<std::size_t> steps_left;
+    bool too_long = false;
+    bool has_parts = true;    // a long command may write several entries
+    bool is_limited = false;  // by --command-memory
+    LongRun* long_run = nullptr;
+    KeyGuard* guard = nullptr;
+    std::string_view trace;
+    std::optional<std::int64_t> expires_through_ms;
+  };
+
   void stop_for_guard() { fail({StoreError::Code::would_block, ""}); }
   void rebuild_overlay();
   // Counts cells against `limit_steps`. Returns false if the limit is reached.
   bool spend(std::size_t steps);
-  [[nodiscard]] bool writes_parts() const { return long_run_ != nullptr && has_parts_; }
+  [[nodiscard]] bool writes_parts() const {
+    return request_.long_run != nullptr && request_.has_parts;
+  }
   [[nodiscard]] bool fits_memory() const;
   bool index_fits(std::size_t bytes);  // the transaction fails if it does not
   void end_copies();
@@ -400,7 +426,7 @@ class Transaction {
   void emit_change(CellKey&& key, Change&& change);
   // The long command, if it may pause now; null otherwise. It may not pause during a walk, or while
   // there are ops to write or hidden fields.
-  [[nodiscard]] Yielder* turns() { return empty() && walks_ == 0 ? long_run_ : nullptr; }
+  [[nodiscard]] Yielder* turns() { return empty() && walks_ == 0 ? request_.long_run : nullptr; }
   [[nodiscard]] Dot next_dot() const { return {origin_, first_ + ops_.size()}; }
   [[nodiscard]] bool killed(const ObjectKey& object) const { return overlay_.killed(object); }
   void remove_counted_items(const ObjectKey& object, std::vector<CellName>& totals);
@@ -436,45 +462,37 @@ class Transaction {
   void settle();
   void put_change(const CellKey& key, const Change& change, const Dot& dot, Seen seen);
 
+  // Adds the change of the counts by a pending op. Returns false if `seen` does not tell enough.
+  [[nodiscard]] bool count(const PendingOps::Pending& pending, Counts& sum) const;
+  [[nodiscard]] Counts count_pending(const ObjectKey& object);
+
   MemTable& memtable_;
   Origin origin_;
   std::uint64_t first_;
   Hlc hlc_;
   std::int64_t now_ms_;
+  TransactionContext context_;
+  Request request_;
   std::optional<StoreError> error_;
-  std::optional<std::size_t> steps_left_;
-  bool too_long_ = false;
-  bool has_parts_ = true;
-  bool is_limited_ = false;
-  std::size_t charged_bytes_ = 0;
-  LongRun* long_run_ = nullptr;
-  unsigned walks_ = 0;  // nested walks and calls of `together`; no pause is allowed meanwhile
-  bool alone_ = false;
-  bool has_increments_ = false;  // among its ops
-  const VersionVector* applied_ = nullptr;
-  static const FeatureRules no_feature_rules;
-  const FeatureRules* feature_rules_ = &no_feature_rules;
-  GroupStarts* group_starts_ = nullptr;
-  KeyGuard* guard_ = nullptr;
   KeyUses* uses_ = nullptr;
-  const EvictionMarks* eviction_marks_ = nullptr;
-  bool is_policy_volatile_ = false;
+  std::size_t charged_bytes_ = 0;
+  unsigned walks_ = 0;  // nested walks and calls of `together`; no pause is allowed meanwhile
+
+  // The entry so far.
+  bool has_increments_ = false;  // among its ops
+  bool is_blocking_pop_ = false;
+  std::vector<Op> ops_;
+  std::size_t bytes_ = 0;
   std::uint64_t evicted_bytes_ = 0;
   std::size_t kept_ops_ = 0;  // of earlier requests in a batch
   std::size_t kept_bytes_ = 0;
-  std::string_view trace_;
-  std::vector<Op> ops_;
+
+  // The changed cells, as later reads of the transaction see them.
+  PendingOps pending_;
+  Overlay overlay_;
   // Changes that the overlay has and `ops_` has not. No inner map is empty.
   std::map<ObjectKey, std::map<CellName, Change>> hidden_;
   bool is_hiding_ = false;
-  bool is_blocking_pop_ = false;
-  std::optional<std::int64_t> expires_through_ms_;
-  std::size_t bytes_ = 0;
-  // Adds the change of the counts by a pending op. Returns false if `seen` does not tell enough.
-  [[nodiscard]] bool count(const PendingOps::Pending& pending, Counts& sum) const;
-  [[nodiscard]] Counts count_pending(const ObjectKey& object);
-  PendingOps pending_;
-  Overlay overlay_;
 };
 
 }  // namespace starling::replica

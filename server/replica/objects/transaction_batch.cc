@@ -8,7 +8,7 @@
 namespace starling::replica {
 
 void Transaction::touch_database(std::optional<std::uint8_t> db) {
-  if (guard_ != nullptr && !error_ && !guard_->allows_flush(db)) {
+  if (request_.guard != nullptr && !error_ && !request_.guard->allows_flush(db)) {
     stop_for_guard();
   }
 }
@@ -25,13 +25,7 @@ std::optional<StoreError> Transaction::end_request() {
   if (!fits_entry()) {
     fail(too_large());
   }
-  steps_left_.reset();
-  too_long_ = is_limited_ = false;
-  has_parts_ = true;
-  long_run_ = nullptr;
-  guard_ = nullptr;
-  trace_ = {};
-  expires_through_ms_.reset();
+  request_ = {};
   std::optional<StoreError> error = std::exchange(error_, std::nullopt);
   if (error && !mutant("failed_request_stays")) {
     ops_.resize(kept_ops_);

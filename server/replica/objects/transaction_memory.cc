@@ -17,7 +17,7 @@ constexpr std::size_t copy_overhead = 96;  // a place in a growing vector, and a
 bool Transaction::fits_memory() const {
   constexpr std::size_t copies_of_op = 3;
   constexpr std::size_t op_overhead = 160;
-  if (!is_limited_ || !written_in_parts().empty()) {
+  if (!request_.is_limited || !written_in_parts().empty()) {
     return true;
   }
   const std::size_t of_ops = writes_parts() ? 0 : copies_of_op * bytes_ + op_overhead * ops_.size();
@@ -50,7 +50,7 @@ void Transaction::uncharge(std::size_t bytes) {
 }
 
 bool Transaction::index_fits(std::size_t bytes) {
-  if (is_limited_ && bytes > memtable_.limits().max_index_bytes()) {
+  if (request_.is_limited && bytes > memtable_.limits().max_index_bytes()) {
     fail(out_of_command_memory(memtable_.limits().command_bytes));
   }
   return !error_;

@@ -20,8 +20,9 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
   } else if (!killed(object)) {
     Yielder* const in_turns = turns();
     ++walks_;
-    const auto walked = steps_left_ ? for_each_limited(object, first, last, visit)
-                                    : memtable_.for_each(object, first, last, visit, in_turns);
+    const auto walked = request_.steps_left
+                            ? for_each_limited(object, first, last, visit)
+                            : memtable_.for_each(object, first, last, visit, in_turns);
     --walks_;
     if (!walked) {
       error_ = walked.error();
@@ -37,8 +38,9 @@ StoreResult<void> Transaction::for_each_limited(const ObjectKey& object, const C
   const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
     return spend(1) ? visit(name, value) : MemTable::Walk::stop;
   };
-  const std::int64_t most =
-      expires_through_ms_ ? INT64_MAX : static_cast<std::int64_t>(*steps_left_) + most_removed;
+  const std::int64_t most = request_.expires_through_ms
+                                ? INT64_MAX
+                                : static_cast<std::int64_t>(*request_.steps_left) + most_removed;
   const auto is_whole = memtable_.for_each_within(object, first, last, count_and_visit, most);
   if (!is_whole) {
     return std::unexpected(is_whole.error());

@@ -179,12 +179,13 @@ const OriginStream& Group::stream_of(const Origin& origin) const {
 Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms,
                                      std::int64_t expiry_ms) {
   Transaction transaction(state_.memtable, origin, stream_of(origin).n + 1, clock_.next(unix_ms),
-                          expiry_ms);
-  transaction.be_alone(alone_);
-  transaction.has_seen(state_.applied);
-  transaction.set_feature_rules(feature_rules_);
-  transaction.read_groups_from(observers_.group_starts());
-  transaction.follow_eviction(evictions_.marks(), is_volatile(evictions_.policy()));
+                          expiry_ms,
+                          {.applied = &state_.applied,
+                           .feature_rules = &feature_rules_,
+                           .group_starts = &observers_.group_starts(),
+                           .eviction_marks = &evictions_.marks(),
+                           .is_policy_volatile = is_volatile(evictions_.policy()),
+                           .is_single_node = alone_});
   transaction.reuse(own_entry_.ops);
   return transaction;
 }
