@@ -213,7 +213,7 @@ class ExpandedSnapshot final : public Snapshot {
     }
     auto value = stored_->get(key_row_key(*prefix));
     if (!value && value.error().code == StoreError::Code::would_block) {
-      value.error().message = wanted;
+      value.error().row = wanted;
     }
     return value;
   }

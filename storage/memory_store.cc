@@ -70,7 +70,7 @@ class MemorySnapshot final : public Snapshot {
 };
 
 std::unexpected<StoreError> would_block(std::string_view key) {
-  return std::unexpected(StoreError{StoreError::Code::would_block, std::string(key)});
+  return std::unexpected(StoreError::not_cached(key));
 }
 
 // Returns the first `near` rows of a range. The rows after them count as rows on disk.

@@ -22,12 +22,19 @@ struct StoreError {
     no_space,     // the free-space reserve is reached
     refused,      // foreign, newer, locked or corrupt directory
     stopped,      // the caller has cancelled the request
-    would_block,  // the row is not in the cache; `message` is its key
+    would_block,  // the caller must try again later; see `row`
     too_large,    // the writes do not fit into one entry
     busy,         // the key is still being deleted; the same request succeeds later
   };
   Code code = Code::io;
   std::string message;  // problem, place, likely cause and remedy
+  // With `would_block`: the key of the row to load into the cache first. Empty if the caller waits
+  // for something else.
+  std::string row = {};
+
+  [[nodiscard]] static StoreError not_cached(std::string_view row) {
+    return {Code::would_block, "a row is not in the cache", std::string(row)};
+  }
 };
 
 template <typename T>

@@ -333,7 +333,7 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
       outcome.ran = Replica::ExecStatus::takes_long;
     } else if (transaction.must_retry()) {
       outcome.ran = Replica::ExecStatus::would_block;
-      outcome.row = transaction.error()->message;
+      outcome.row = transaction.error()->row;
     }
   };
   // With std::ref, `run_once` is not copied to the heap.

@@ -73,7 +73,7 @@ StoreResult<std::optional<std::string>> StateReader::read_row(
   // that is read by its key is empty, so an empty value means that the file was not read.
   const bool unopened = status.ok() && value.empty() && read.read_tier == rocksdb::kBlockCacheTier;
   if (unopened) {
-    return std::unexpected(StoreError{StoreError::Code::would_block, std::string(key)});
+    return std::unexpected(StoreError::not_cached(key));
   }
   if (!status.ok()) {  // never returns "not found" here: a corrupt file would look like a missing
                        // row (bad-inputs.md 133)
@@ -85,7 +85,7 @@ StoreResult<std::optional<std::string>> StateReader::read_row(
 StoreError StateReader::read_error(const rocksdb::Status& status, std::string_view what,
                                    std::string_view row) const {
   if (status.IsIncomplete()) {
-    return {StoreError::Code::would_block, std::string(row)};
+    return StoreError::not_cached(row);
   }
   StoreError error = error_from(status, doing(what));
   if (tells_damage(status)) {

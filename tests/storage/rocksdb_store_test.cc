@@ -41,12 +41,12 @@ TEST_CASE("what memory does not have is far, until somebody has waited for the d
   const auto would_block = store->cached_snapshot()->get(key);
   REQUIRE_FALSE(would_block.has_value());
   CHECK(would_block.error().code == StoreError::Code::would_block);
-  CHECK(would_block.error().message == key);
+  CHECK(would_block.error().row == key);
   const auto rows = store->cached_snapshot()->scan(object, behind);
   CHECK_FALSE(rows->valid());
   REQUIRE_FALSE(rows->status().has_value());
   CHECK(rows->status().error().code == StoreError::Code::would_block);
-  CHECK(rows->status().error().message == object);
+  CHECK(rows->status().error().row == object);
   const auto last = store->cached_snapshot()->last_keys(object, behind, 1);
   REQUIRE_FALSE(last.has_value());
   CHECK(last.error().code == StoreError::Code::would_block);

@@ -69,7 +69,7 @@ StoreResult<StoredShape> load_object(const Snapshot& snapshot, std::string_view 
   auto value = snapshot.get(key_row_key(object_prefix));
   if (!value) {
     if (value.error().code == StoreError::Code::would_block) {
-      value.error().message = object_prefix;  // one fetch then loads either form
+      value.error().row = object_prefix;  // one fetch then loads either form
     }
     return std::unexpected(value.error());
   }
