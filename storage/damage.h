@@ -15,9 +15,9 @@ namespace starling {
 
 struct Damage {
   std::uint64_t reads = 0;        // number of reads that met damage
-  std::vector<std::string> rows;  // keys of corrupt rows, at most `most_rows`
+  std::vector<std::string> rows;  // keys of corrupt rows, at most `max_rows`
   std::string message;            // error of the first such read
-  static constexpr std::size_t most_rows = 16;
+  static constexpr std::size_t max_rows = 16;
 };
 
 // Collects damage that reads find: the disk cannot read a row, or the row does not decode. May be
@@ -32,7 +32,7 @@ class DamageNotes {
     if (damage_.message.empty()) {
       damage_.message = message;
     }
-    if (!row.empty() && damage_.rows.size() < Damage::most_rows &&
+    if (!row.empty() && damage_.rows.size() < Damage::max_rows &&
         std::ranges::find(damage_.rows, row) == damage_.rows.end()) {
       damage_.rows.emplace_back(row);
     }

@@ -330,8 +330,8 @@ void read_memory_limits(Reader& reader, const Host& host, Config& config) {
 
 void read_data_bound(Reader& reader, replica::DataBound& bound) {
   if (reader.find_value("--max-data") != "0") {
-    reader.size("--max-data", bound.max_bytes, replica::DataBound::least_bytes,
-                replica::DataBound::most_bytes);
+    reader.size("--max-data", bound.max_bytes, replica::DataBound::min_allowed,
+                replica::DataBound::max_allowed);
   }
   if (const auto name = reader.find_value("--maxmemory-policy")) {
     if (const auto policy = replica::find_policy(*name)) {

@@ -318,14 +318,14 @@ Replica::Outcome CommandRunner::run_admitted(const Replica::CommandFn& work,
   set_guard(guard, demand.keys);
   const auto run_once = [&](Transaction& transaction) {
     transaction.set_guard(guard ? &*guard : nullptr);
-    if (demand.most_cells) {
-      transaction.limit_steps(*demand.most_cells);
+    if (demand.max_cells) {
+      transaction.set_max_steps(*demand.max_cells);
     }
-    group_.memtable().loader().wait_for_disk(!demand.stops_at_disk);
-    group_.memtable().backfills().defer_for(demand.backfills);
+    group_.memtable().loader().set_waits_for_disk(!demand.stops_at_disk);
+    group_.memtable().backfills().set_waits(demand.backfills);
     work(transaction);
-    group_.memtable().backfills().defer_for(nullptr);
-    group_.memtable().loader().wait_for_disk(true);
+    group_.memtable().backfills().set_waits(nullptr);
+    group_.memtable().loader().set_waits_for_disk(true);
     if (guard && guard->has_objected()) {
       outcome = objection_of(*guard);
       transaction.fail(stopped());

@@ -20,11 +20,11 @@ constexpr std::size_t volatile_sample = 256;
 
 // A bound with a policy that this program does not know counts as none.
 DataBound bound_of(const Link& link) {
-  const wire::Usage::Bound& told = link.usage.bound;
-  return told.max_bytes == 0 || told.policy >= eviction_policy_names.size()
+  const wire::Usage::Bound& reported = link.usage.bound;
+  return reported.max_bytes == 0 || reported.policy >= eviction_policy_names.size()
              ? DataBound()
-             : DataBound{std::min(told.max_bytes, DataBound::most_bytes),
-                         EvictionPolicy{told.policy}};
+             : DataBound{std::min(reported.max_bytes, DataBound::max_allowed),
+                         EvictionPolicy{reported.policy}};
 }
 
 std::string bound_text(const DataBound& bound) {
@@ -110,7 +110,7 @@ void KeyEvictor::adopt(const DataBound& bound) {
   const bool ranks = is_lru(bound.policy) || is_lfu(bound.policy);
   group_.evictions().key_uses().reserve(ranks ? std::min(bound.max_bytes, config_.memory_bytes) / 8
                                               : 0);
-  group_.evictions().key_uses().rank_by_frequency(is_lfu(bound.policy));
+  group_.evictions().key_uses().set_ranks_by_frequency(is_lfu(bound.policy));
 }
 
 void KeyEvictor::share_uses(Now now) {

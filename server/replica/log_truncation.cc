@@ -31,7 +31,7 @@ void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
   const std::uint64_t end = std::min(store_.state_position(), needed);
   // Writes to a few keys fill the log and hardly any memory.
   const std::uint64_t replay_bytes = store_.log_bytes(store_.state_position());
-  if (replay_bytes > most_bytes() ||
+  if (replay_bytes > max_bytes() ||
       (replay_bytes > config_.replay_bytes && !group_.checkpointing())) {
     checkpoints_.request();
   }
@@ -54,7 +54,7 @@ void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
   }
 }
 
-std::uint64_t LogTruncation::most_bytes() const {
+std::uint64_t LogTruncation::max_bytes() const {
   return std::max(config_.log_budget_bytes, config_.checkpoint_bytes);
 }
 

@@ -35,7 +35,7 @@ class LogTruncation {
   void run(std::uint64_t needed, Effects& effects, Now now);
 
   // The size that the log may reach: the budget, or the size of a checkpoint if that is greater.
-  [[nodiscard]] std::uint64_t most_bytes() const;
+  [[nodiscard]] std::uint64_t max_bytes() const;
   // The bytes of the log that are kept for a member with this D.
   [[nodiscard]] std::uint64_t bytes_kept_for(const VersionVector& durable) const;
 

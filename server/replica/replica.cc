@@ -45,11 +45,11 @@ Replica::Impl::Impl(Store& store, Config config, RecoveredNode recovered, Now no
       batches_(*group_, consensus_, strong_links_, pending_),
       evictor_(config_, *group_, replicator_, readiness_, pending_),
       runner_(*group_, batches_, readiness_, handover_, evictor_, checkpoints_, pending_),
-      waiting_(config_.most_waiting()),
+      waiting_(config_.max_waiting()),
       strong_({config_, *group_, replicator_, pending_, strong_links_, consensus_, batches_,
                runner_, expiry_, removals_}),
       shards_(store_, config_, *group_, replicator_, readiness_, fitness_, handover_, pending_) {
-  group_->be_alone(is_alone());
+  group_->set_single_node(is_alone());
   group_->set_feature_rules(*replicator_.features().take_new_rules());
   // Deadlines that S has written mean nothing without its clock, even if no rule is left.
   if (group_->strong().settings() != nullptr && !mutant("expiry_before_strong_clock")) {
@@ -119,7 +119,7 @@ Effects Replica::Impl::end_tick(Now now) {
   transfer_state(effects, now);
   if (truncation_.is_due(now)) {
     truncation_.run(std::min({transfer_.needed_position(), consensus_.needed_position(),
-                              snapshot_sender_.needed_position(truncation_.most_bytes())}),
+                              snapshot_sender_.needed_position(truncation_.max_bytes())}),
                     effects, now);
   }
   if (auto fact = replicator_.join().update(now)) {
@@ -140,7 +140,7 @@ Effects Replica::Impl::end_tick(Now now) {
                       now);
   // Set this before messages of this tick leave: until then no other node has seen an entry that
   // was written as the only member.
-  group_->be_alone(is_alone());
+  group_->set_single_node(is_alone());
   if (auto rules = replicator_.features().take_new_rules()) {
     group_->set_feature_rules(std::move(*rules));
   }

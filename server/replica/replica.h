@@ -160,7 +160,7 @@ class Replica {
     bool writes = false;
     std::size_t payload = 0;  // about how many bytes it may write
     // Set if the command can run cooperatively: it is stopped after it has looked at so many cells.
-    std::optional<std::size_t> most_cells = {};
+    std::optional<std::size_t> max_cells = {};
     // True if the command can run again: it is stopped where it would wait for the disk.
     bool stops_at_disk = false;
     // The node itself reads data of its own, also while it serves no clients.

@@ -72,10 +72,10 @@ std::vector<Problem> wrong_clocks(const std::vector<PeerView>& peers) {
     return std::to_string(std::abs(skew_ms) / 1000) + " s " +
            (skew_ms > 0 ? "ahead of " : "behind ");
   };
-  const auto [least, most] =
+  const auto [least, greatest] =
       std::ranges::minmax_element(skews, {}, &std::pair<std::string, std::int64_t>::second);
   if (skews.size() > 1 && std::abs(least->second) > much_ms &&
-      most->second - least->second <= much_ms) {
+      greatest->second - least->second <= much_ms) {
     return {{Problem::Code::clock_skew, "the clock of this node is " + shown(-least->second) +
                                             "those of all other members: correct it (NTP)"}};
   }

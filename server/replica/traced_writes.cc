@@ -7,7 +7,7 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::size_t most_followed = 4096;  // in each queue
+constexpr std::size_t max_followed = 4096;  // in each queue
 
 }  // namespace
 
@@ -60,7 +60,7 @@ void TracedWrites::note_record(const Effects& effects, Now now) {
     begin(syncs_, TracedStep::Kind::sync,
           {effects.record->position, write.trace, {}, now.monotonic_us}, now);
     recent_.push_back(std::move(write));
-    if (recent_.size() > most_followed) {
+    if (recent_.size() > max_followed) {
       recent_.pop_front();  // a member that gets it later was away
     }
   }
@@ -97,7 +97,7 @@ void TracedWrites::note_arrivals(Now now) {
 }
 
 void TracedWrites::begin(Steps& steps, TracedStep::Kind kind, Step step, Now now) {
-  if (steps.size() == most_followed) {
+  if (steps.size() == max_followed) {
     end_first(steps, kind, TracedStep::End::out_of_sight, now);
   }
   steps.push_back(std::move(step));

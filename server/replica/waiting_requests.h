@@ -23,7 +23,7 @@ class WaitingRequests {
     std::uint64_t until_us = 0;
   };
 
-  explicit WaitingRequests(std::size_t most_bytes) : most_bytes_(most_bytes) {}
+  explicit WaitingRequests(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   // Returns false if there was no room; the request is unchanged then.
   [[nodiscard]] bool add(ClientRequest& request, std::uint64_t until_us);
@@ -39,7 +39,7 @@ class WaitingRequests {
  private:
   static constexpr std::size_t most_ = 10'000;
 
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
   std::deque<Waiting> waiting_;
   std::size_t bytes_ = 0;
 };

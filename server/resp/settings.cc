@@ -84,7 +84,7 @@ std::expected<void, std::string> check_memory(std::string_view name, std::string
     return std::unexpected(failed(name, "argument must be a memory value"));
   }
   if (*bytes != 0 &&
-      (*bytes < replica::DataBound::least_bytes || *bytes > replica::DataBound::most_bytes)) {
+      (*bytes < replica::DataBound::min_allowed || *bytes > replica::DataBound::max_allowed)) {
     return std::unexpected(failed(name, "argument must be 0, or between 1mb and 1073741824gb"));
   }
   return {};

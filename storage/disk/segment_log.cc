@@ -21,7 +21,7 @@ namespace {
 
 namespace fs = std::filesystem;
 
-constexpr std::size_t most_spares = 8;
+constexpr std::size_t max_spares = 8;
 
 std::uint64_t random_salt() {
   std::uint64_t salt = 0;
@@ -260,7 +260,7 @@ StoreResult<void> SegmentLog::retire(const fs::path& file) {
   const bool whole = fs::file_size(file, error) == options_.segment_bytes && !error;
   {
     const std::lock_guard lock(mutex_);
-    if (whole && spares_.size() < most_spares) {
+    if (whole && spares_.size() < max_spares) {
       spares_.push_back(file);
       return {};
     }

@@ -67,7 +67,7 @@ void CompactionTrigger::after_load(rocksdb::DB& database) {
 }
 
 // While a compaction lacks room, deletes must still reach the state, because it waits for them.
-std::uint64_t CompactionTrigger::most_files() const {
+std::uint64_t CompactionTrigger::max_files() const {
   constexpr std::uint64_t usual = 12;
   constexpr std::uint64_t on_full_disk = 200;
   return room_.is_lacking() ? on_full_disk : usual + (allows_more_files_ ? more_level0_files : 0);

@@ -33,7 +33,7 @@ class CompactionTrigger {
   // While the result lives, a few more files may arrive before a compaction begins.
   [[nodiscard]] std::shared_ptr<void> delay() const { return delays_; }
   // No checkpoint may begin while more new files wait.
-  [[nodiscard]] std::uint64_t most_files() const;
+  [[nodiscard]] std::uint64_t max_files() const;
 
  private:
   void choose(rocksdb::DB& database, bool deletes_go_on);

@@ -17,7 +17,7 @@ StoreError error_from(const rocksdb::Status& status, std::string_view doing) {
   return io_or_no_space(status.IsNoSpace(), std::move(what));
 }
 
-bool tells_damage(const rocksdb::Status& status) {
+bool is_corruption(const rocksdb::Status& status) {
   return status.IsCorruption() || status.IsPathNotFound() ||
          (status.IsIOError() &&
           status.ToString().find(std::generic_category().message(EIO)) != std::string::npos);

@@ -13,6 +13,6 @@ namespace starling {
 [[nodiscard]] StoreError error_from(const rocksdb::Status& status, std::string_view doing);
 
 // True if the data to read is missing, unreadable or changed.
-[[nodiscard]] bool tells_damage(const rocksdb::Status& status);
+[[nodiscard]] bool is_corruption(const rocksdb::Status& status);
 
 }  // namespace starling

@@ -137,10 +137,10 @@ LogBounds what_continues(const Evidence& found) {
 // A small disk gets small segments, because the log may have up to nine empty ones.
 std::uint64_t segment_bytes_for(const std::filesystem::path& directory) {
   constexpr std::uint64_t least = 256 << 10;
-  constexpr std::uint64_t most = 8 << 20;
+  constexpr std::uint64_t max_bytes = 8 << 20;
   std::error_code unknown;
   const auto disk = std::filesystem::space(directory, unknown);
-  return unknown ? least : std::bit_floor(std::clamp(disk.capacity / 2048, least, most));
+  return unknown ? least : std::bit_floor(std::clamp(disk.capacity / 2048, least, max_bytes));
 }
 
 // A shard must hold the filter of a whole state file (some MiB), because earlier versions wrote it

@@ -340,8 +340,9 @@ bool StateDatabase::stalled() const {
   database_->GetProperty(rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &level0_files);
   database_->GetIntProperty(rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
                             &pending_bytes);
-  const std::uint64_t most = trigger_.most_files();
-  return (std::stoull("0" + level0_files) > most && level0_checkpoints(*database_) > most) ||
+  const std::uint64_t max_files = trigger_.max_files();
+  return (std::stoull("0" + level0_files) > max_files &&
+          level0_checkpoints(*database_) > max_files) ||
          (!lacks_room && pending_bytes > options_.pending_compaction_limit_bytes);
 }
 

@@ -112,7 +112,8 @@ class StateDatabase : public StateReader {
   CompactionTrigger trigger_{*room_, options_.file_bytes, options_.block_cache->GetCapacity()};
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<FullCompaction> full_compaction_;  // the latest one
-  // Ties W to a new snapshot. An ingestion holds it only at its begin and at its end.
+  // Makes taking a snapshot and reading its log position atomic. An ingestion holds the mutex only
+  // at its start and at its end.
   mutable std::mutex snapshot_mutex_;
   mutable std::condition_variable ingestion_ended_;
   std::optional<rocksdb::SequenceNumber> sequence_before_ingestion_;  // while one runs

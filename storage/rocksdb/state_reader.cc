@@ -88,7 +88,7 @@ StoreError StateReader::read_error(const rocksdb::Status& status, std::string_vi
     return StoreError::not_cached(row);
   }
   StoreError error = error_from(status, doing(what));
-  if (tells_damage(status)) {
+  if (is_corruption(status)) {
     damage_->note(object_prefix_of(row) ? row : std::string_view(), error.message);
   }
   return error;

@@ -36,9 +36,9 @@ class WarningLog final : public rocksdb::Logger {
 
  private:
   void rotate_if_full() const {
-    constexpr std::uintmax_t most_bytes = 1 << 20;
+    constexpr std::uintmax_t max_bytes = 1 << 20;
     std::error_code error;
-    if (std::filesystem::file_size(file_, error) >= most_bytes && !error) {
+    if (std::filesystem::file_size(file_, error) >= max_bytes && !error) {
       std::filesystem::rename(file_, file_.string() + ".1", error);
     }
   }

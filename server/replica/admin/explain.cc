@@ -157,10 +157,10 @@ void Explainer::journal_sentences(const ObjectKey& key, const Found& found,
     const bool looked_at = !found.truncated || std::ranges::find(found.cells, conflict.cell.cell,
                                                                  &Cell::name) != found.cells.end();
     if (conflict.cell.cell.kind() == CellKind::json_root && conflict.cell.cell.subkey() != "$") {
-      out.push_back(told(conflict, names()));  // no other sentence is about this path
+      out.push_back(conflict_sentence(conflict, names()));  // no other sentence is about this path
       --left;
     } else if (looked_at && std::ranges::none_of(found.cells, stands)) {
-      out.push_back("Earlier: " + told(conflict, names()));
+      out.push_back("Earlier: " + conflict_sentence(conflict, names()));
       --left;
     }
     return left > 0;

@@ -11,7 +11,7 @@ namespace starling::replica {
 
 StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_view path_text,
                                             std::vector<std::string>& out) const {
-  constexpr std::size_t most_matches = 100;
+  constexpr std::size_t max_matches = 100;
   const auto path = json::parse_path(path_text);
   if (!path) {
     return std::unexpected(StoreError{StoreError::Code::refused, path.error()});
@@ -21,7 +21,7 @@ StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_vi
   JsonCells cells(reading, key);
   json::Reader reader(cells);
   const std::vector<json::Node> matches = json::select(reader, path->segments);
-  for (std::size_t i = 0; i < std::min(matches.size(), most_matches); ++i) {
+  for (std::size_t i = 0; i < std::min(matches.size(), max_matches); ++i) {
     json_value_sentences(reader, matches[i], out);
   }
   if (reading.error()) {
@@ -31,8 +31,8 @@ StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_vi
     return std::unexpected(
         StoreError{StoreError::Code::refused, json::message(json::EditError::too_much_work)});
   }
-  if (matches.size() > most_matches) {
-    out.push_back("Only the first " + std::to_string(most_matches) + " matches are shown.");
+  if (matches.size() > max_matches) {
+    out.push_back("Only the first " + std::to_string(max_matches) + " matches are shown.");
   } else if (matches.empty()) {
     out.push_back(shown(key.key) + " has no value at " + shown(path_text) +
                   ": it was never written, or it or a value around it was deleted or replaced.");
@@ -46,11 +46,11 @@ void Explainer::json_value_sentences(json::Reader& reader, const json::Node& nod
   const std::string path = reader.path_of(node.cell, arrays);
   const DottedCell values = reader.cells().read(node.cell);
   const auto text_of = [&](const Sibling& sibling) {
-    constexpr std::size_t most_bytes = 200;
-    json::TextWriter writer({}, most_bytes);
+    constexpr std::size_t max_bytes = 200;
+    json::TextWriter writer({}, max_bytes);
     reader.write(reader.node_of(node.cell, sibling, node.depth), writer);
     const bool is_cut = writer.is_full();
-    return std::string(clipped(writer.take(), most_bytes)) + (is_cut ? "…" : "");
+    return std::string(clipped(writer.take(), max_bytes)) + (is_cut ? "…" : "");
   };
   const auto by = [&](const Sibling& sibling) {
     return "by " + node_name(sibling.dot.origin.node) + " at " + utc(hlc_unix_ms(sibling.hlc)) +

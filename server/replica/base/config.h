@@ -55,7 +55,8 @@ struct Config : RunningSettings {
   std::size_t filter_rows = 100'000;       // rows that one job reads to know the keys after a start
   std::size_t preload_bytes = 512u << 10;  // of the rows that one job reads for the memtable
   std::size_t page_cells = 128;            // of one page in memory
-  // So many deleted keys never renew the filter. With 0, for tests, any new key does.
+  // The Bloom filter is rebuilt only when it has more stale keys than this. With 0, for tests, any
+  // new key causes a rebuild.
   std::uint64_t stale_filter_keys = 1u << 20;
   // A new member gets a state of at least this size as files (decision 0057).
   std::uint64_t file_copy_bytes = 32u << 20;
@@ -63,7 +64,7 @@ struct Config : RunningSettings {
   std::size_t command_memory_bytes = 1u << 30;  // --command-memory
   std::optional<std::size_t> hold_bytes;        // for tests; see `hold_capacity`
   std::uint64_t window_bytes = 0;               // entries in flight to one peer; 0: see `window`
-  std::size_t waiting_bytes = 0;                // waiting requests; 0: see `most_waiting`
+  std::size_t waiting_bytes = 0;                // waiting requests; 0: see `max_waiting`
   std::size_t conflict_lines = 10'000;          // lines in the conflict journal (--conflict-lines)
   bool creates_format_1 = false;  // for tests: a new directory is like one of an older program
   bool allow_faults = false;
@@ -96,7 +97,7 @@ struct Config : RunningSettings {
   [[nodiscard]] std::uint64_t pull_answer() const {
     return std::min(largest_pull_answer, 2 * window());
   }
-  [[nodiscard]] std::size_t most_waiting() const {
+  [[nodiscard]] std::size_t max_waiting() const {
     return waiting_bytes > 0 ? waiting_bytes : std::max<std::size_t>(memory_bytes / 8, 1u << 20);
   }
 

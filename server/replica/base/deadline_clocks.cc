@@ -126,9 +126,9 @@ void DeadlineClocks::follow(Now now, bool must_be_steady) {
   }
   const std::uint64_t steady_us = anchor_unix_us_ + passed_us;
   const auto behind_us = static_cast<std::int64_t>(wall_us(now) - steady_us);
-  const std::int64_t most_us = must_be_steady ? 0 : static_cast<std::int64_t>(passed_us) / slowest;
+  const std::int64_t max_us = must_be_steady ? 0 : static_cast<std::int64_t>(passed_us) / slowest;
   const std::int64_t step_us =
-      mutant("deadlines_follow_wall_clock") ? behind_us : std::clamp(behind_us, -most_us, most_us);
+      mutant("deadlines_follow_wall_clock") ? behind_us : std::clamp(behind_us, -max_us, max_us);
   anchor_unix_us_ = steady_us + static_cast<std::uint64_t>(step_us);
   anchor_monotonic_us_ = now.monotonic_us;
   note_stored(now);
@@ -161,10 +161,10 @@ void DeadlineClocks::heard(const Origin& process, std::uint64_t clock_ms, Now no
   publish();
 }
 
-void DeadlineClocks::told(const std::vector<wire::ProcessClock>& clocks, Now now) {
+void DeadlineClocks::merge_reported(const std::vector<wire::ProcessClock>& clocks, Now now) {
   for (const wire::ProcessClock& clock : clocks) {
     const auto known = known_.find(clock.process);
-    const bool news = known == known_.end() ? known_.size() < most_known
+    const bool news = known == known_.end() ? known_.size() < max_known
                                             : known->second.source == Source::remembered;
     if (news && clock.process != self_) {
       known_[clock.process] = {ahead_ms(std::min(clock.clock_ms, latest_ms), now), Source::told};
@@ -173,14 +173,14 @@ void DeadlineClocks::told(const std::vector<wire::ProcessClock>& clocks, Now now
   publish();
 }
 
-std::vector<wire::ProcessClock> DeadlineClocks::to_tell(Now now) const {
+std::vector<wire::ProcessClock> DeadlineClocks::to_send(Now now) const {
   std::vector<wire::ProcessClock> clocks;
   if (all_agree()) {
     return clocks;
   }
   const std::int64_t now_ms = this->now_ms(now);
   const std::int64_t own_wall_ms = ahead_ms(now.unix_ms, now);
-  const auto tell = [&](bool those_that_follow) {
+  const auto add = [&](bool those_that_follow) {
     for (const auto& [process, known] : known_) {
       const bool follows_wall =
           agrees(known.ahead_ms - wall_ahead_ms_) && agrees(known.ahead_ms - own_wall_ms);
@@ -190,11 +190,11 @@ std::vector<wire::ProcessClock> DeadlineClocks::to_tell(Now now) const {
       }
     }
   };
-  tell(false);  // first, because the message may not have room for all
+  add(false);  // first, because the message may not have room for all
   // A peer assumes that an unknown clock follows the wall clock of the cluster. It may see other
   // members, and so take another clock for that (scenario two_wall_clocks).
   if (!mutant("usual_clocks_not_told")) {
-    tell(true);
+    add(true);
   }
   return clocks;
 }
@@ -273,7 +273,7 @@ void DeadlineClocks::note_stored(Now now) {
   for (const auto& [process, known] : known_) {
     note(process, known.ahead_ms + ours_ms);
   }
-  while (stored_.size() > most_remembered) {
+  while (stored_.size() > max_remembered) {
     const auto first = stored_.begin();
     stored_.erase(first->first == self_ ? std::next(first) : first);
   }

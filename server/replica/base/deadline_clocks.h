@@ -95,11 +95,11 @@ class DeadlineClocks {
   void heard(const Origin& process, std::uint64_t clock_ms, Now now);
   // Records clocks of processes that another member has reported. They only add unknown clocks and
   // replace remembered ones.
-  void told(const std::vector<wire::ProcessClock>& clocks, Now now);
+  void merge_reported(const std::vector<wire::ProcessClock>& clocks, Now now);
   // The clocks that peers need to read the deadlines in our data; none while all clocks agree. Only
   // clocks that the process itself has reported are included, because remembered ones may be
   // outdated.
-  [[nodiscard]] std::vector<wire::ProcessClock> to_tell(Now now) const;
+  [[nodiscard]] std::vector<wire::ProcessClock> to_send(Now now) const;
   // Sets the wall clock of the cluster, as its difference to `now_ms`. `spread_ms`: the greatest
   // difference between two wall clocks that this node sees.
   void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0);
@@ -128,8 +128,8 @@ class DeadlineClocks {
   static constexpr std::int64_t agree_ms = 100;
   // The latest time that is accepted from a message. Later times count as this one.
   static constexpr std::uint64_t latest_ms = std::uint64_t{1} << 48;
-  static constexpr std::size_t most_remembered = 1024;
-  static constexpr std::size_t most_known = 4096;
+  static constexpr std::size_t max_remembered = 1024;
+  static constexpr std::size_t max_known = 4096;
 
  private:
   enum class Source : std::uint8_t { remembered, told, heard };

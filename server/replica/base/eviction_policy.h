@@ -59,8 +59,8 @@ inline constexpr std::array<std::string_view, 8> eviction_policy_names{
 
 struct DataBound {
   // A smaller number is more likely a forgotten unit than a wish to evict nearly everything.
-  static constexpr std::uint64_t least_bytes = 1u << 20;
-  static constexpr std::uint64_t most_bytes = std::uint64_t{1} << 60;
+  static constexpr std::uint64_t min_allowed = 1u << 20;
+  static constexpr std::uint64_t max_allowed = std::uint64_t{1} << 60;
 
   std::uint64_t max_bytes = 0;  // --max-data; 0: there is no bound
   EvictionPolicy policy = EvictionPolicy::noeviction;

@@ -26,9 +26,9 @@ std::string BackupContext::encode() const {
 std::optional<BackupContext> BackupContext::decode(std::string_view bytes) {
   ByteReader in(bytes);
   const auto milliseconds = [&in] {
-    constexpr std::int64_t most = std::int64_t{1} << 60;  // so that sums do not overflow
+    constexpr std::int64_t max_ms = std::int64_t{1} << 60;  // so that sums do not overflow
     const auto ms = static_cast<std::int64_t>(in.be<std::uint64_t>());
-    if (ms < -most || ms > most) {
+    if (ms < -max_ms || ms > max_ms) {
       in.fail();
     }
     return ms;

@@ -49,8 +49,9 @@ void BackupBlocks::end() {
   put_varint(block, records_.size());
   put_varint(block, keys_);
   if (!is_known) {
-    if (const std::size_t most = ZSTD_compressBound(records_.size()); most > scratch_.size()) {
-      scratch_.resize(most);
+    if (const std::size_t max_bytes = ZSTD_compressBound(records_.size());
+        max_bytes > scratch_.size()) {
+      scratch_.resize(max_bytes);
     }
     const std::size_t size = ZSTD_compressCCtx(compressor_, scratch_.data(), scratch_.size(),
                                                records_.data(), records_.size(), fast);
@@ -106,7 +107,7 @@ std::string BackupPage::write_blocks() {
   std::optional<Inside> inside = inside_at(params_.cursor);
   const std::string_view end = params_.end.empty() ? meta_prefix : std::string_view(params_.end);
   if (inside) {
-    done_.keys.go_on_inside(inside->next.object);
+    done_.keys.set_current_object(inside->next.object);
     reader_.open(encode_object_prefix(only_group, inside->next.object), end);
   } else {
     reader_.open(params_.cursor, end);
@@ -178,7 +179,7 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
   const std::uint64_t key_hash = hash_key(object);
   const std::string prefix = encode_object_prefix(only_group, object);
   const auto has_more = [&] { return reader_.valid() && reader_.key().starts_with(prefix); };
-  const std::size_t most = from ? 0 : bytes_per_record;
+  const std::size_t max_bytes = from ? 0 : bytes_per_record;
   ObjectRecords whole{VisibleType(params_.now_ms, params_.clocks.get())};
   std::size_t bytes = first.stored_bytes;
   done_.keys.see(first.key, first.value);
@@ -186,7 +187,8 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
   bool is_large = false;
   while (!is_large && has_more()) {
     // An object with more rows is read again, element by element.
-    is_large = bytes >= most && is_element(static_cast<CellKind>(reader_.key()[prefix.size()]));
+    is_large =
+        bytes >= max_bytes && is_element(static_cast<CellKind>(reader_.key()[prefix.size()]));
     auto row = is_large ? std::nullopt : reader_.next();
     if (row) {
       bytes += row->stored_bytes;

@@ -55,14 +55,14 @@ class ExportPage {
   }
 
  private:
-  // Adds rows of the object, up to `most` bytes with the elements. Returns true if the object has
-  // more rows. The function then reads only the first ones of each kind, to find the visible type.
-  // Afterwards `row` is the first row of the next object.
-  bool gather(const ObjectKey& object, std::size_t most, std::optional<SnapshotRow>& row,
+  // Adds rows of the object, up to `max_bytes` bytes with the elements. Returns true if the object
+  // has more rows. The function then reads only the first ones of each kind, to find the visible
+  // type. Afterwards `row` is the first row of the next object.
+  bool gather(const ObjectKey& object, std::size_t max_bytes, std::optional<SnapshotRow>& row,
               ObjectLines& lines) {
     std::size_t bytes = 0;
     for (; row && row->key.object == object; row = reader_.next()) {
-      if (is_element(row->key.cell.kind()) && bytes >= most) {
+      if (is_element(row->key.cell.kind()) && bytes >= max_bytes) {
         break;
       }
       bytes += row->stored_bytes;

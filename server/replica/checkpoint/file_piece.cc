@@ -21,7 +21,7 @@ std::optional<FilePieceKey> FilePieceKey::decode(std::string_view key) {
 }
 
 StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view after,
-                                  std::size_t most_bytes, std::string& rows) {
+                                  std::size_t max_bytes, std::string& rows) {
   const auto& sizes = files.sizes();
   const std::uint64_t total = std::reduce(sizes.begin(), sizes.end());
   const auto before = after.empty() ? FilePieceKey{} : FilePieceKey::decode(after);
@@ -35,7 +35,7 @@ StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view afte
     offset -= sizes[file];
   }
   const std::string& name = files.names()[file];
-  const std::size_t size = std::min<std::uint64_t>(most_bytes, sizes[file] - offset);
+  const std::size_t size = std::min<std::uint64_t>(max_bytes, sizes[file] - offset);
   const FilePieceKey key{before->end + size, total, name};
   put_bytes(rows, key.encode());
   put_varint(rows, size);

@@ -27,6 +27,6 @@ struct FilePieceKey {
 // Appends the piece behind the key `after` to `rows`, or the first piece if `after` is empty.
 // Returns true if it is the last one.
 [[nodiscard]] StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view after,
-                                                std::size_t most_bytes, std::string& rows);
+                                                std::size_t max_bytes, std::string& rows);
 
 }  // namespace starling::replica

@@ -10,8 +10,8 @@ namespace starling::replica {
 
 std::string read_keys(const SnapshotJob::Params& params, SnapshotReader& reader,
                       SnapshotJobDone& done) {
-  constexpr std::size_t few_rows = 8;           // to read on takes less time than a search
-  constexpr std::size_t most_bytes = 16 << 20;  // cold reads and a stop wait for the job
+  constexpr std::size_t few_rows = 8;          // to read on takes less time than a search
+  constexpr std::size_t max_bytes = 16 << 20;  // cold reads and a stop wait for the job
   done.keys = params.keys;
   reader.open(params.cursor);
   std::optional<ObjectKey> object;
@@ -34,7 +34,7 @@ std::string read_keys(const SnapshotJob::Params& params, SnapshotReader& reader,
       reader.seek(prefix_end(encode_object_prefix(only_group, *object)));
     }
     bytes += row->stored_bytes;
-    if (rows == params.limit || bytes >= most_bytes) {
+    if (rows == params.limit || bytes >= max_bytes) {
       return row->stored_key + '\0';
     }
   }

@@ -33,7 +33,7 @@ class KeyTally {
   void see_single(std::uint8_t db) { ++keys_[db]; }
 
   // The object in which a page begins: the page before has counted it.
-  void go_on_inside(const ObjectKey& object) { last_ = object; }
+  void set_current_object(const ObjectKey& object) { last_ = object; }
   // All keys so far.
   [[nodiscard]] std::uint64_t total() const {
     std::int64_t total = 0;

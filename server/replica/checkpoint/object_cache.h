@@ -19,7 +19,7 @@ class ObjectCache final : public RowIterator {
  public:
   // Objects come in the order of their rows. The cache leaves out one that is large or unreadable.
   void load(const Snapshot& snapshot, const std::string& prefix) {
-    constexpr std::size_t most_rows = 16;
+    constexpr std::size_t max_rows = 16;
     constexpr std::size_t largest_value = 16 << 10;
     prefix_.clear();
     rows_.clear();
@@ -28,7 +28,7 @@ class ObjectCache final : public RowIterator {
     }
     for (source_->seek(prefix); source_->valid() && source_->key().starts_with(prefix);
          source_->next()) {
-      if (rows_.size() == most_rows || source_->value().size() > largest_value) {
+      if (rows_.size() == max_rows || source_->value().size() > largest_value) {
         return;
       }
       if (rows_.empty()) {

@@ -11,13 +11,13 @@ namespace {
 
 // Moves the reader behind its present object, and adds that to the page if it is small. Returns
 // the number of bytes that it has read.
-std::size_t read_small_object(SnapshotReader& reader, std::size_t most_cells, PreloadPage& page) {
+std::size_t read_small_object(SnapshotReader& reader, std::size_t max_cells, PreloadPage& page) {
   const StoredShape shape = shape_at(reader.rows());
   auto row = reader.next();
   if (!row) {
     return 0;
   }
-  constexpr std::size_t most_bytes = 16u << 10;
+  constexpr std::size_t max_bytes = 16u << 10;
   PreloadedObject object{row->key.object, shape, {}};
   const std::string prefix = encode_object_prefix(only_group, object.key);
   const auto has_more = [&] { return reader.valid() && reader.key().starts_with(prefix); };
@@ -28,12 +28,12 @@ std::size_t read_small_object(SnapshotReader& reader, std::size_t most_cells, Pr
     const CellKind kind = row->key.cell.kind();
     has_value = has_value || (is_value(kind) && is_present(row->value));
     object.cells.emplace_back(row->key.cell, encode_stored(kind, row->value, reader.origins()));
-    const bool has_room = object.cells.size() < most_cells && bytes < most_bytes;
+    const bool has_room = object.cells.size() < max_cells && bytes < max_bytes;
     row = has_room && has_more() ? reader.next() : std::nullopt;
   }
   if (has_more() && !mutant("preload_of_a_part")) {
     reader.seek(prefix_end(prefix));
-  } else if (has_value && bytes < most_bytes && reader.valid()) {
+  } else if (has_value && bytes < max_bytes && reader.valid()) {
     page.objects.push_back(std::move(object));
   }
   return bytes;

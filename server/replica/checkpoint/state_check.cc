@@ -65,7 +65,7 @@ StoreResult<void> StateCheck::run(const Part& part) {
     own->next();
   }
   if (const auto read = own->status(); !read) {
-    tell({}, read.error().message);
+    report_problem({}, read.error().message);
   }
   return {};
 }
@@ -99,7 +99,7 @@ void StateCheck::check_objects(std::uint64_t place, std::uint64_t end) {
       object_->whole = false;
       place = std::max(place, hash_key(object_->key));
     }
-    tell(object_ ? object_->prefix : std::string(), read.error().message);
+    report_problem(object_ ? object_->prefix : std::string(), read.error().message);
     place = place_behind_damage(place, end);
   }
   end_object();
@@ -138,7 +138,7 @@ void StateCheck::check_row(const RowIterator& row) {
   const bool ours = ByteReader(key).be<std::uint16_t>() == only_group;
   const auto cell = ours ? decode_cell_key(key) : std::nullopt;
   if (!cell) {
-    tell({}, "a row has a corrupt key");
+    report_problem({}, "a row has a corrupt key");
     return;
   }
   if (!object_ || object_->key != cell->object) {
@@ -154,7 +154,7 @@ void StateCheck::check_row(const RowIterator& row) {
   const auto decoded = decode_stored(cell->cell.kind(), value, origins_);
   if (!decoded) {
     object_->whole = false;
-    tell(key, "a stored cell does not decode: " + decoded.error());
+    report_problem(key, "a stored cell does not decode: " + decoded.error());
     return;
   }
   const Digest digest = digest_of(*cell, *decoded);
@@ -212,13 +212,13 @@ void StateCheck::check_counts(const Object& object) {
   }
   const auto counted = stored_counts(snapshot_, object.prefix);
   if (!counted) {
-    tell(object.prefix, counted.error().message);
+    report_problem(object.prefix, counted.error().message);
   } else if (counted_ && *counted != object.counts) {
-    tell(object.prefix, "it has other items than were counted: rows are missing");
+    report_problem(object.prefix, "it has other items than were counted: rows are missing");
   }
 }
 
-void StateCheck::tell(std::string_view row, const std::string& problem) {
+void StateCheck::report_problem(std::string_view row, const std::string& problem) {
   damage_.note(row, problem);
   JsonWriter json;
   json.begin_object();

@@ -68,7 +68,7 @@ class StateCheck {
                                                        std::uint64_t end) const;
   // The first key hash behind `place` from which rows can be read again, or `end`.
   [[nodiscard]] std::uint64_t place_behind_damage(std::uint64_t place, std::uint64_t end) const;
-  void tell(std::string_view row, const std::string& problem);
+  void report_problem(std::string_view row, const std::string& problem);
 
   const Snapshot& snapshot_;
   const OriginTable& origins_;

@@ -185,9 +185,9 @@ StoreResult<std::optional<std::vector<std::uint64_t>>> StateComparison::reconcil
 // Both nodes read their whole states for each request, so the second one should be the last.
 std::uint32_t more_symbols(std::size_t asked, double differences, std::uint64_t rows) {
   constexpr double for_each_difference = 1.7;  // 1.4, and a margin for the error of the estimate
-  constexpr std::uint64_t most = 1u << 21;     // they travel in one frame
+  constexpr std::uint64_t max_symbols = 1u << 21;  // they travel in one frame
   const double symbols = for_each_difference * std::max(differences, static_cast<double>(asked));
-  return symbols < static_cast<double>(std::min(rows / 2, most))
+  return symbols < static_cast<double>(std::min(rows / 2, max_symbols))
              ? static_cast<std::uint32_t>(symbols) + 1
              : 0;
 }
@@ -301,7 +301,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateComparison::resolve(Store& s
 }
 
 StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const StateMeaning& now) {
-  constexpr std::size_t most_met = 1000;
+  constexpr std::size_t max_conflict_cells = 1000;
   met_.clear();
   std::size_t registers = 0;
   // A new orphan takes a write of each side. Our write is not among the kept rows, but theirs is.
@@ -330,7 +330,8 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
          (deletes_are_ordinary && is_present(*ours) && !is_present(joined)))) {
       broken = key.object;
     }
-    if (registers < most_met && joined != *ours && joined != *theirs && register_of(key.cell)) {
+    if (registers < max_conflict_cells && joined != *ours && joined != *theirs &&
+        register_of(key.cell)) {
       met_.push_back(key);
       ++registers;
     }

@@ -8,13 +8,13 @@
 namespace starling::replica {
 
 StoreResult<void> TombstoneGc::find(const std::string& from) {
-  constexpr std::size_t most_cells = 200'000;
-  constexpr std::size_t most_listed_bytes = 16u << 20;
+  constexpr std::size_t max_cells = 200'000;
+  constexpr std::size_t max_listed_bytes = 16u << 20;
   std::size_t listed_bytes = 0;
   const auto rows = base_.snapshot().scan(tombstone_row(from), tombstone_rows_end());
   for (std::size_t i = 0; rows->valid(); ++i, rows->next()) {
     const std::string key(cell_of_tombstone_row(rows->key()));
-    const bool is_full = i == most_cells || listed_bytes > most_listed_bytes;
+    const bool is_full = i == max_cells || listed_bytes > max_listed_bytes;
     if (is_full || stable_.empty()) {
       any_left_ = true;
       next_from_ = is_full ? key : "";

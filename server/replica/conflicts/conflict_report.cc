@@ -66,7 +66,7 @@ void write_line(JsonWriter& json, const Conflict& conflict, const NodeName& name
   write_side(json, conflict.lost, name_of);
   json.key("won");
   write_side(json, conflict.won, name_of);
-  json.key("sentence").value(told(conflict, name_of));
+  json.key("sentence").value(conflict_sentence(conflict, name_of));
   json.end_object();
 }
 
@@ -97,13 +97,13 @@ std::string writer(const ConflictSide& side, const NodeName& name_of) {
 
 }  // namespace
 
-std::string told(const Conflict& conflict, const NodeName& name_of) {
+std::string conflict_sentence(const Conflict& conflict, const NodeName& name_of) {
   const std::string_view part = part_name(conflict);
   const std::string_view key = conflict.cell.object.key;
-  constexpr std::size_t most_in_hex = 16;
+  constexpr std::size_t max_in_hex = 16;
   std::string what = is_utf8(key) ? shown(key)
-                                  : "0x" + bytes_to_hex(key.substr(0, most_in_hex)) +
-                                        (key.size() > most_in_hex ? "…" : "");
+                                  : "0x" + bytes_to_hex(key.substr(0, max_in_hex)) +
+                                        (key.size() > max_in_hex ? "…" : "");
   if (!part.empty()) {
     what = std::string(part) + " " + shown(part_text(conflict)) + " of " + what;
   } else if (conflict.cell.cell.kind() == CellKind::list_element) {

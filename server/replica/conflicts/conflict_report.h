@@ -29,6 +29,6 @@ using NodeName = std::function<std::string(std::uint64_t node)>;
                                        const NodeName& name_of);
 
 // One conflict as a sentence.
-[[nodiscard]] std::string told(const Conflict& conflict, const NodeName& name_of);
+[[nodiscard]] std::string conflict_sentence(const Conflict& conflict, const NodeName& name_of);
 
 }  // namespace starling::replica

@@ -9,23 +9,23 @@ namespace starling::replica {
 
 namespace {
 
-constexpr std::size_t most_backfills = 1024;
+constexpr std::size_t max_backfills = 1024;
 
 }  // namespace
 
 // The counts of an object may fall behind again while a request waits for its index.
 bool Backfills::may_defer(const ObjectKey& object, Backfill::Kind kind) const {
-  constexpr std::size_t most_waits = 32;  // each one repeats the request up to there
-  constexpr std::ptrdiff_t most_for_one = 3;
-  if (waits_ == nullptr || tasks_.size() >= most_backfills) {
+  constexpr std::size_t max_waits = 32;  // each one repeats the request up to there
+  constexpr std::ptrdiff_t max_for_one = 3;
+  if (waits_ == nullptr || tasks_.size() >= max_backfills) {
     return false;
   }
   const auto is_same = [&](const Backfill& one) {
     return one.kind == kind && one.object == object;
   };
   const std::vector<Backfill>& earlier = waits_->backfills;
-  return earlier.empty() || (earlier.size() < most_waits && !is_same(earlier.back()) &&
-                             std::ranges::count_if(earlier, is_same) < most_for_one);
+  return earlier.empty() || (earlier.size() < max_waits && !is_same(earlier.back()) &&
+                             std::ranges::count_if(earlier, is_same) < max_for_one);
 }
 
 void Backfills::note_change(const ObjectKey& object) {
@@ -79,9 +79,9 @@ void Backfills::tick() {
 bool Backfills::advance(const ObjectKey& object, Task& task) {
   constexpr std::int64_t steps_per_growth = 128;
   constexpr std::int64_t cells_per_change = 16;  // more than two lookups
-  constexpr std::int64_t most_for_changes = 16;  // steps
+  constexpr std::int64_t max_for_changes = 16;   // steps
   const std::int64_t for_changes =
-      std::min(std::exchange(task.changes, 0) * cells_per_change, most_for_changes * step_cells_);
+      std::min(std::exchange(task.changes, 0) * cells_per_change, max_for_changes * step_cells_);
   const std::int64_t cells = step_cells_ * (1 + task.steps++ / steps_per_growth) + for_changes;
   return take({object, cells}, task.work).value_or(true);
 }

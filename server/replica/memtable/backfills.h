@@ -51,7 +51,7 @@ class Backfills {
   explicit Backfills(std::size_t step_cells) : step_cells_(static_cast<std::int64_t>(step_cells)) {}
 
   // Set while a command runs that can run again. With null, commands do all work themselves.
-  void defer_for(BackfillWaits* waits) { waits_ = waits; }
+  void set_waits(BackfillWaits* waits) { waits_ = waits; }
   [[nodiscard]] bool may_defer(const ObjectKey& object, Backfill::Kind kind) const;
   // Calls `work` with steps until it is done, or keeps a copy of it for the ticks. With `turns`,
   // other commands may run between two steps.

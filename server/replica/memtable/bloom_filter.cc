@@ -67,7 +67,7 @@ std::size_t BloomFilter::next_blocks() const {
   constexpr std::size_t least_blocks = 64;
   const std::size_t last = parts_.empty() ? 0 : parts_.back().blocks.size();
   const std::size_t usual = std::max(4 * last, least_blocks);
-  const std::size_t rest = (most_bytes_ - std::min(most_bytes_, bytes_)) / sizeof(Block);
+  const std::size_t rest = (max_bytes_ - std::min(max_bytes_, bytes_)) / sizeof(Block);
   if (rest < std::max(last, least_blocks)) {
     return 0;
   }
@@ -117,7 +117,7 @@ bool BloomFilter::add(std::uint64_t key_hash) {
 
 void BloomFilter::join(BloomFilter other) {
   last_miss_.reset();
-  if (other.has_all_ || bytes_ + other.bytes_ > most_bytes_ + most_bytes_ / 2) {
+  if (other.has_all_ || bytes_ + other.bytes_ > max_bytes_ + max_bytes_ / 2) {
     give_up();
   }
   if (has_all_) {

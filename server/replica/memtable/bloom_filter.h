@@ -15,8 +15,8 @@ namespace starling::replica {
 // become wrong. Runs on: one thread at a time.
 class BloomFilter {
  public:
-  // `most_bytes`: a filter that outgrows them even so gives up and has everything.
-  explicit BloomFilter(std::size_t most_bytes) : most_bytes_(most_bytes) {}
+  // `max_bytes`: a filter that outgrows them even so gives up and has everything.
+  explicit BloomFilter(std::size_t max_bytes) : max_bytes_(max_bytes) {}
 
   [[nodiscard]] bool has(std::uint64_t key_hash) const {
     return has_all_ || (key_hash != last_miss_ && finds(key_hash));
@@ -46,7 +46,7 @@ class BloomFilter {
   [[nodiscard]] bool finds(std::uint64_t key_hash) const;
   void give_up();
 
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
   bool has_all_ = false;
   // The write of a new key asks for it several times, and each miss looks into every part.
   mutable std::optional<std::uint64_t> last_miss_;

@@ -20,7 +20,7 @@ bool is_oversized(const Page& page, std::size_t needed) {
 }  // namespace
 
 void PagePool::free_retired() {
-  const std::size_t nodes = retired_.pages.size() + retired_.bytes / Page::most_room;
+  const std::size_t nodes = retired_.pages.size() + retired_.bytes / Page::max_room;
   garbage_.add(std::exchange(retired_, {}), nodes);
 }
 
@@ -75,7 +75,7 @@ void CellEditor::set_gap_before(Position at, bool has_gap) {
 CellEditor::Position CellEditor::put(Position at, const NewCell& cell) {
   const std::size_t room = Page::room_for(cell);
   const auto is_full = [&](const Page& page) {
-    return page.size() >= pool_.page_cells_ || page.used() + room > Page::most_room;
+    return page.size() >= pool_.page_cells_ || page.used() + room > Page::max_room;
   };
   while (is_full(cells_.page(at.page))) {
     at = split(at);
@@ -124,7 +124,7 @@ CellEditor::Position CellEditor::remove(Position at, bool leaves_gap) {
     return at;
   }
   const std::size_t from_end = page.size() - at.slot;
-  const bool is_thin = page.used() < Page::most_room / 4;
+  const bool is_thin = page.used() < Page::max_room / 4;
   if (is_thin && at.page > 0 && merge_with_next(at.page - 1)) {
     at = {at.page - 1, cells_.page(at.page - 1).size() - from_end};
   } else if (!(is_thin && merge_with_next(at.page)) && is_oversized(page, page.used())) {
@@ -166,7 +166,7 @@ bool CellEditor::merge_with_next(std::size_t page) {
   const Page& lower = cells_.page(page);
   const Page& upper = cells_.page(page + 1);
   const std::size_t used = lower.used() + upper.used();
-  if (used > Page::most_room / 2 || lower.size() + upper.size() >= pool_.page_cells_) {
+  if (used > Page::max_room / 2 || lower.size() + upper.size() >= pool_.page_cells_) {
     return false;
   }
   Page::Ptr both = lower.copy(used);
@@ -232,7 +232,7 @@ void CellEditor::update_leaf(std::size_t page) {
     Directory::Leaf& leaf = directory.leaves[page];
     leaf.last_key = UInt48(leaf.page->key(leaf.page->size() - 1));
     leaf.marks = leaf.page->tally().marks();
-    directory.most_in_page = std::max(directory.most_in_page, leaf.page->tally().cells);
+    directory.max_in_page = std::max(directory.max_in_page, leaf.page->tally().cells);
   }
 }
 
@@ -278,7 +278,7 @@ void CellEditor::leave_to_checkpoint(Marks frozen) {
     auto copy = std::make_unique<Directory>();
     copy->leaves = old.leaves;
     copy->tally = old.tally;
-    copy->most_in_page = old.most_in_page;
+    copy->max_in_page = old.max_in_page;
     copy->bytes = old.bytes;
     copy->counts = old.counts;
     copy->notes = std::move(old.notes);
@@ -303,7 +303,7 @@ void CellEditor::reset(Cells others) {
   } else if (is_frozen_) {
     pool_.retired_.directories.emplace_back(&old.directory());
   } else {
-    pool_.garbage_.add(std::unique_ptr<Directory>(&old.directory()), bytes / Page::most_room);
+    pool_.garbage_.add(std::unique_ptr<Directory>(&old.directory()), bytes / Page::max_room);
   }
 }
 

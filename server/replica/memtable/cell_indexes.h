@@ -75,7 +75,7 @@ class CellIndexes : public IndexCache<Index> {
   }
 
   [[nodiscard]] StoreResult<bool> catch_up(Cached& cached, BackfillStep& step) {
-    constexpr std::size_t most_kept = 256;
+    constexpr std::size_t max_kept = 256;
     for (; !cached.pending.empty(); cached.pending.pop_back()) {
       if (step.cells-- <= 0) {
         return false;
@@ -84,7 +84,7 @@ class CellIndexes : public IndexCache<Index> {
         return std::unexpected(read.error());
       }
     }
-    if (cached.pending.capacity() > most_kept) {
+    if (cached.pending.capacity() > max_kept) {
       free_buffer(cached.pending);
     }
     return true;

@@ -97,14 +97,14 @@ WalkOn CellWalk::visit_cell(ObjectEntry& entry, Cells::Position at, const WalkVi
 }
 
 StoreResult<void> CellWalk::fill() {
-  constexpr std::size_t most_cells = 512;
+  constexpr std::size_t max_cells = 512;
   if (std::exchange(has_moved_, false)) {  // otherwise it might evict its own progress
     table_.eviction().before_disk_read();
   }
   const auto to = last_ == CellKind{0xFF} ? std::nullopt : std::optional(CellName::behind(last_));
   const auto filled = table_.loader().fill(
       table_.hold(object_), name_, to, std::min(fill_cells_, table_.limits().whole_object_rows));
-  fill_cells_ = std::min(2 * fill_cells_, most_cells);
+  fill_cells_ = std::min(2 * fill_cells_, max_cells);
   return filled ? StoreResult<void>() : std::unexpected(filled.error());
 }
 

@@ -92,7 +92,7 @@ std::optional<CellView> Cells::draw(std::uint64_t random) const {
   if (page_count() == 0) {
     return std::nullopt;
   }
-  const std::size_t slots = has_directory() ? directory().most_in_page : size();
+  const std::size_t slots = has_directory() ? directory().max_in_page : size();
   const Position at{random / slots % page_count(), random % slots};
   return at.slot < page(at.page).size() ? std::optional(cell(at)) : std::nullopt;
 }

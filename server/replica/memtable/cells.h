@@ -74,10 +74,10 @@ struct Directory {
 
   boost::container::devector<Leaf> leaves;  // a list grows and shrinks at both ends
   Tally<std::uint32_t> tally;
-  bool owns_pages = true;         // false once a copy has taken over
-  std::uint8_t most_in_page = 0;  // no page has ever had more cells
-  std::size_t bytes = 0;          // with all pages and long records
-  std::optional<Counts> counts;   // of the whole object, if they are known
+  bool owns_pages = true;        // false once a copy has taken over
+  std::uint8_t max_in_page = 0;  // no page has ever had more cells
+  std::size_t bytes = 0;         // with all pages and long records
+  std::optional<Counts> counts;  // of the whole object, if they are known
   Notes notes;
 };
 

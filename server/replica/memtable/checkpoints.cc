@@ -135,13 +135,13 @@ void Checkpoints::thaw(std::size_t cells) {
 }
 
 // A partial cell leaves, because the disk has it whole. Returns the number of thawed cells.
-std::size_t Checkpoints::thaw_cells(ObjectEntry& entry, std::size_t most) {
+std::size_t Checkpoints::thaw_cells(ObjectEntry& entry, std::size_t max_count) {
   Generations::Edit edit(table_.generations(), entry);
   const Cells& cells = entry.cells;
   const Marks mark = written_.mark();
   std::size_t done = 0;
   auto at = cells.next_marked({thawed_pages_, 0}, mark);
-  for (; done < most && !cells.is_end(at); ++done, at = cells.next_marked(at, mark)) {
+  for (; done < max_count && !cells.is_end(at); ++done, at = cells.next_marked(at, mark)) {
     CellState state = cells.state(at);
     state.marks = mutant("evict_dirty") ? 0 : state.marks & ~mark & both_marks;
     if (state.marks == 0 && state.is_partial) {

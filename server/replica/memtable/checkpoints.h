@@ -49,7 +49,7 @@ class Checkpoints {
 
  private:
   void back_to_live(const ObjectChanges& frozen, Marks mark);
-  [[nodiscard]] std::size_t thaw_cells(ObjectEntry& entry, std::size_t most);
+  [[nodiscard]] std::size_t thaw_cells(ObjectEntry& entry, std::size_t max_count);
   void leave(const ObjectChanges& changes, Marks mark, StoredShape shape);
   void tidy(ObjectEntry& entry);
 

@@ -24,9 +24,9 @@ bool is_worth_evicting(const Page& page) {
 
 // Moves `at` over pages that were used since the last pass. Returns false if there is none.
 bool spare_used_pages(const Cells& cells, Cells::Position& at) {
-  constexpr std::size_t most = 1024;
+  constexpr std::size_t max_count = 1024;
   const std::size_t first = at.page;
-  while (!cells.is_end(at) && at.page - first < most &&
+  while (!cells.is_end(at) && at.page - first < max_count &&
          std::exchange(cells.directory().leaves[at.page].is_used, false)) {
     ++at.page;
   }
@@ -70,8 +70,8 @@ void Eviction::evict_unless_loaded(const ObjectKey& object) {
 // Frees a little more than it has to, so that most commands find room. If nearly all is dirty, the
 // search is in vain. So its length depends on the growth since the last one.
 void Eviction::evict_cells() {
-  constexpr int most_spared = 32;  // in a row
-  constexpr int most_rounds = 3;
+  constexpr int max_spared = 32;  // in a row
+  constexpr int max_rounds = 3;
   constexpr std::size_t least_visits = 16;
   constexpr std::size_t bytes_per_visit = 16;
   const std::size_t before = table_.bytes();
@@ -79,7 +79,7 @@ void Eviction::evict_cells() {
     return;
   }
   const std::size_t growth = before - std::clamp(stuck_at_bytes_, bound_, before);
-  const std::size_t most_in_vain = least_visits + growth / bytes_per_visit;
+  const std::size_t max_empty_visits = least_visits + growth / bytes_per_visit;
   int ahead = 16;
   const auto goes_on = [&] {
     const std::size_t bytes = table_.bytes();
@@ -87,20 +87,21 @@ void Eviction::evict_cells() {
   };
   int spared = 0;
   int rounds = 0;
-  for (std::size_t in_vain = 0; in_vain < most_in_vain && rounds < most_rounds && goes_on();) {
+  for (std::size_t empty_visits = 0;
+       empty_visits < max_empty_visits && rounds < max_rounds && goes_on();) {
     ObjectEntry* const entry = table_.objects().seek(hand_);
     if (entry == nullptr) {
       ++rounds;
-    } else if (const Outcome outcome = visit(*entry, spared < most_spared);
+    } else if (const Outcome outcome = visit(*entry, spared < max_spared);
                outcome == Outcome::evicted) {
-      in_vain = spared = rounds = 0;
+      empty_visits = spared = rounds = 0;
     } else if (outcome == Outcome::spared) {
       ++spared;
     } else if (table_.checkpoints().thawing()) {
-      table_.checkpoints().thaw(most_spared);
+      table_.checkpoints().thaw(max_spared);
       rounds = 0;
     } else {
-      ++in_vain;
+      ++empty_visits;
     }
   }
   stuck_at_bytes_ = table_.bytes();

@@ -145,8 +145,8 @@ StoreResult<std::vector<ObjectKey>> ExpiryQueue::sample(std::uint8_t db,
   const std::string& after = cursors_.front().row;
   const auto rows =
       snapshot.scan(after.empty() ? deadline_rows_from(0) : after, deadline_rows_end());
-  const std::size_t most = keys.size() + few;
-  for (std::size_t looks = 1000; rows->valid() && looks > 0 && keys.size() < most; --looks) {
+  const std::size_t max_count = keys.size() + few;
+  for (std::size_t looks = 1000; rows->valid() && looks > 0 && keys.size() < max_count; --looks) {
     if (auto row = decode_deadline_row(rows->key()); row && row->object.db == db) {
       keys.push_back(std::move(row->object));
     }

@@ -30,7 +30,7 @@ void FieldDeadlineIndex::set(std::string_view field, std::optional<std::int64_t>
   at_.emplace(node->second, node);
   bytes_ += bytes_of(field);
   if (const auto last = std::prev(by_time_.end());
-      bytes_ > most_bytes_ && size() > 1 && last->first > through_ms_) {
+      bytes_ > max_bytes_ && size() > 1 && last->first > through_ms_) {
     horizon_ms_ = last->first;
     erase(last);
   }
@@ -60,9 +60,9 @@ std::vector<std::string> FieldDeadlineIndex::ended(std::int64_t now_ms, std::siz
 }
 
 FieldDeadlines::FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
-                               std::size_t most_bytes)
+                               std::size_t max_bytes)
     : CellIndexes(cells, cells.backfills(), Backfill::Kind::field_deadlines, garbage, uses),
-      most_bytes_(most_bytes) {}
+      max_bytes_(max_bytes) {}
 
 std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) const {
   return deadline_of(std::get<DottedCell>(deadline), cells_.offsets());
@@ -97,7 +97,7 @@ StoreResult<std::vector<std::string>> FieldDeadlines::all_ended(const ObjectKey&
     return std::unexpected(cached.error());
   }
   std::vector<std::string> fields = (*cached)->index.ended(now_ms, SIZE_MAX);
-  most_hidden_ = std::max(most_hidden_, fields.size());
+  peak_hidden_ = std::max(peak_hidden_, fields.size());
   return fields;
 }
 
@@ -129,7 +129,7 @@ StoreResult<FieldDeadlines::Cached*> FieldDeadlines::get(const ObjectKey& hash) 
 StoreResult<FieldDeadlines::Cached*> FieldDeadlines::build(const ObjectKey& hash,
                                                            std::int64_t through_ms) {
   drop(hash);
-  Cached& cached = add(hash, FieldDeadlineIndex(most_bytes_, through_ms));
+  Cached& cached = add(hash, FieldDeadlineIndex(max_bytes_, through_ms));
   cached.unread = {CellKind::field_deadline};
   return finish(cached);
 }
@@ -151,7 +151,7 @@ StoreResult<FieldDeadlines::Cached*> FieldDeadlines::finish(Cached& cached) {
 // each step would build it again.
 void FieldDeadlines::account(Cached& cached) {
   weigh(cached);
-  cached.pins = cached.index.size() > 1 && cached.index.bytes() > most_bytes_ ? 1 : 0;
+  cached.pins = cached.index.size() > 1 && cached.index.bytes() > max_bytes_ ? 1 : 0;
 }
 
 StoreResult<void> FieldDeadlines::look_up(const ObjectKey& hash, FieldDeadlineIndex& index,

@@ -24,9 +24,9 @@ namespace starling::replica {
 class FieldDeadlineIndex {
  public:
   FieldDeadlineIndex() = default;
-  // Keeps all deadlines up to `through_ms`, and later ones while it has at most `most_bytes`.
-  FieldDeadlineIndex(std::size_t most_bytes, std::int64_t through_ms)
-      : most_bytes_(most_bytes), through_ms_(through_ms) {}
+  // Keeps all deadlines up to `through_ms`, and later ones while it has at most `max_bytes`.
+  FieldDeadlineIndex(std::size_t max_bytes, std::int64_t through_ms)
+      : max_bytes_(max_bytes), through_ms_(through_ms) {}
   FieldDeadlineIndex(FieldDeadlineIndex&&) = default;  // a copy would point into the original
   FieldDeadlineIndex& operator=(FieldDeadlineIndex&&) = default;
 
@@ -55,7 +55,7 @@ class FieldDeadlineIndex {
   ByTime by_time_;
   std::unordered_map<std::string_view, ByTime::iterator> at_;  // the names are in `by_time_`
   std::size_t bytes_ = 0;
-  std::size_t most_bytes_ = SIZE_MAX;
+  std::size_t max_bytes_ = SIZE_MAX;
   std::int64_t through_ms_ = 0;
   std::int64_t horizon_ms_ = never_expires;  // deadlines from here on may be missing
 };
@@ -64,15 +64,15 @@ class FieldDeadlineIndex {
 // it. Runs on: main thread.
 class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
  public:
-  // `most_bytes`: of one index, apart from the deadlines that have come.
-  FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes);
+  // `max_bytes`: of one index, apart from the deadlines that have come.
+  FieldDeadlines(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t max_bytes);
 
   // Like FieldDeadlineIndex::first.
   [[nodiscard]] StoreResult<std::optional<std::int64_t>> first_end(
       const ObjectKey& hash, std::int64_t from_ms = INT64_MIN);
   // Facts from which a command may tell that a field lives, without a look at each one.
   struct Outline {
-    std::uint64_t most_ended = 0;     // no more fields have ended; UINT64_MAX: unknown
+    std::uint64_t max_ended = 0;      // no more fields have ended; UINT64_MAX: unknown
     std::optional<std::string> last;  // a field with a late deadline; it may have been deleted
   };
   [[nodiscard]] StoreResult<Outline> outline(const ObjectKey& hash, std::int64_t now_ms);
@@ -89,7 +89,7 @@ class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
   void note_change(const CellKey& key, const CellView& deadline);
 
   // The most fields that `all_ended` has returned since the last call.
-  [[nodiscard]] std::size_t take_most_hidden() { return std::exchange(most_hidden_, 0); }
+  [[nodiscard]] std::size_t take_peak_hidden() { return std::exchange(peak_hidden_, 0); }
 
  private:
   [[nodiscard]] StoreResult<Cached*> get(const ObjectKey& hash);
@@ -100,8 +100,8 @@ class FieldDeadlines : public CellIndexes<FieldDeadlineIndex> {
                                           const std::string& field) override;
   [[nodiscard]] std::optional<std::int64_t> end_of(const CellValue& deadline) const;
 
-  std::size_t most_bytes_;
-  std::size_t most_hidden_ = 0;
+  std::size_t max_bytes_;
+  std::size_t peak_hidden_ = 0;
 };
 
 }  // namespace starling::replica

@@ -89,7 +89,7 @@ class Generations {
 
   // -- the ops before the live generation --
   // Notes the ops that the state has, before the first change.
-  void note_stored_ops(const VersionVector& ops) { older_ops_ = ops; }
+  void set_stored_ops(const VersionVector& ops) { older_ops_ = ops; }
   // While several nodes take writes, hardly any context covers all ops. But most cover these, and
   // so every register on disk.
   [[nodiscard]] bool covers_older_ops(const VersionVector& context) const;

@@ -20,8 +20,8 @@ struct HyperLogLogEstimate {
 // The memtable drops an estimate with each change of its object. Runs on: main thread.
 class HyperLogLogEstimates : public IndexCache<HyperLogLogEstimate> {
  public:
-  HyperLogLogEstimates(LazyFree& garbage, std::uint64_t& uses, std::size_t most_bytes)
-      : IndexCache(garbage, uses), most_bytes_(most_bytes) {}
+  HyperLogLogEstimates(LazyFree& garbage, std::uint64_t& uses, std::size_t max_bytes)
+      : IndexCache(garbage, uses), max_bytes_(max_bytes) {}
 
   [[nodiscard]] std::optional<std::uint64_t> get(const ObjectKey& object) {
     Cached* const cached = find(object);
@@ -33,7 +33,7 @@ class HyperLogLogEstimates : public IndexCache<HyperLogLogEstimate> {
   }
   // Requires that the object has no estimate.
   void put(const ObjectKey& object, std::uint64_t count) {
-    while (bytes() > most_bytes_) {
+    while (bytes() > max_bytes_) {
       drop_oldest();
     }
     Cached& cached = add(object, {count});
@@ -42,7 +42,7 @@ class HyperLogLogEstimates : public IndexCache<HyperLogLogEstimate> {
   }
 
  private:
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
 };
 
 }  // namespace starling::replica

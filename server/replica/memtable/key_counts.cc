@@ -211,12 +211,12 @@ StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_
   return count;
 }
 
-// Counts the keys among the first `most` objects. These come in the order of their hashes, so the
-// hash of the next one tells which share of all objects they are.
-StoreResult<KeyCounts::Estimate> KeyCounts::walk_keys(std::uint8_t db, std::size_t most) {
+// Counts the keys among the first `max_count` objects. These come in the order of their hashes, so
+// the hash of the next one tells which share of all objects they are.
+StoreResult<KeyCounts::Estimate> KeyCounts::walk_keys(std::uint8_t db, std::size_t max_count) {
   Estimate found;
   ObjectWalk walk(table_, 0);
-  for (; walk.valid() && found.reads < most; walk.next()) {
+  for (; walk.valid() && found.reads < max_count; walk.next()) {
     ++found.reads;
     if (walk.object().db != db) {
       continue;

@@ -59,7 +59,7 @@ class KeyCounts {
   void forget_existence(ObjectChanges& dirty);
   StoreResult<void> know_keys_below(std::uint8_t db);
   StoreResult<std::optional<std::int64_t>> count_keys_below(std::uint8_t db, bool looks);
-  StoreResult<Estimate> walk_keys(std::uint8_t db, std::size_t most);
+  StoreResult<Estimate> walk_keys(std::uint8_t db, std::size_t max_count);
   StoreResult<void> settle_existence(std::uint8_t db);
   [[nodiscard]] StoreResult<Existence> existence_below(const ObjectChanges& dirty,
                                                        const Snapshot& snapshot,

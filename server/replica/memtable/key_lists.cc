@@ -32,7 +32,7 @@ void KeyLists::add(std::uint8_t db, const Key& key) {
     return;  // an earlier key has ended the list
   }
   found->second.keys.insert(key);
-  if (found->second.keys.size() > most_keys || key.second.view().size() > longest_key) {
+  if (found->second.keys.size() > max_keys || key.second.view().size() > longest_key) {
     lists_.erase(found);
     large_.set(db);
   }

@@ -26,7 +26,7 @@ class KeyLists {
     std::uint64_t known_to = 0;
   };
   // A database with more or longer keys gets no list.
-  static constexpr std::size_t most_keys = 4096;
+  static constexpr std::size_t max_keys = 4096;
   static constexpr std::size_t longest_key = 1024;
 
   [[nodiscard]] bool empty() const { return lists_.empty(); }

@@ -7,9 +7,9 @@ namespace starling::replica {
 
 std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::size_t number) {
   constexpr CellKind kind = CellKind::list_element;
-  constexpr std::size_t most_passed = 128;
+  constexpr std::size_t max_passed = 128;
   constexpr std::size_t many_removed = 16;
-  if (number >= most_passed) {
+  if (number >= max_passed) {
     return std::nullopt;
   }
   const bool left = end == ListEnd::left;
@@ -24,7 +24,7 @@ std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::s
   if (may_cross_gap && !left) {
     border = cells.next(border);
   }
-  for (std::size_t passed = 0, seen = 0; passed < most_passed; ++passed) {
+  for (std::size_t passed = 0, seen = 0; passed < max_passed; ++passed) {
     if (!std::exchange(may_cross_gap, false) && cells.has_gap_before(border)) {
       return std::nullopt;
     }

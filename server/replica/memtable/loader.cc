@@ -25,7 +25,7 @@ CellName next_totals(CellKind kind) {
 
 // Returns true if no row is left. `only_totals`: passes over all registers.
 StoreResult<bool> merge_rows(RowIterator& rows, bool only_totals, RowMerge& merge) {
-  constexpr std::size_t most_bytes = 256u << 10;
+  constexpr std::size_t max_bytes = 256u << 10;
   for (std::size_t bytes = 0; rows.valid();) {
     const auto key = decode_cell_key(rows.key());
     if (!key) {
@@ -40,7 +40,7 @@ StoreResult<bool> merge_rows(RowIterator& rows, bool only_totals, RowMerge& merg
       return std::unexpected(added.error());
     }
     bytes += rows.key().size() + rows.value().size();
-    if (*added == Presence::unknown || bytes > most_bytes) {
+    if (*added == Presence::unknown || bytes > max_bytes) {
       return false;
     }
     rows.next();

@@ -35,7 +35,7 @@ class Loader {
 
   // With false, a read that would wait for the disk fails with `would_block`. It must be true while
   // changes are applied.
-  void wait_for_disk(bool wait) { waits_for_disk_ = wait; }
+  void set_waits_for_disk(bool wait) { waits_for_disk_ = wait; }
   // A snapshot of the state, or only of its cache if reads must not wait for the disk.
   [[nodiscard]] std::unique_ptr<Snapshot> rows() const {
     return waits_for_disk_ ? store_.snapshot() : store_.cached_snapshot();

@@ -58,11 +58,11 @@ void MemTable::free_buffers() {
 void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
   constexpr std::size_t entry_bytes = 48;  // with a usual key
   constexpr std::size_t page_bytes = 256;  // all of a small page, or the slots of a full one
-  asked = asked.first(std::min(asked.size(), most_prefetched));
+  asked = asked.first(std::min(asked.size(), max_prefetched));
   for (const PrefetchHint& one : asked) {
     objects_.prefetch(one.key_hash);
   }
-  SmallVector<std::pair<const Cells*, std::uint32_t>, most_prefetched> found;
+  SmallVector<std::pair<const Cells*, std::uint32_t>, max_prefetched> found;
   for (const PrefetchHint& one : asked) {
     if (const ObjectEntry* const entry = objects_.at(one.key_hash)) {
       prefetch_bytes(entry, entry_bytes);
@@ -76,7 +76,7 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
       prefetch_bytes(cells->address(), page_bytes);
     }
   }
-  SmallVector<std::pair<const Page*, std::uint64_t>, most_prefetched> elements;
+  SmallVector<std::pair<const Page*, std::uint64_t>, max_prefetched> elements;
   for (const auto& [cells, element] : found) {
     if (element == 0 || cells->page_count() < 2) {
       continue;
@@ -253,11 +253,12 @@ StoreResult<void> MemTable::for_each_with_prefix(const ObjectKey& object, CellKi
 }
 
 StoreResult<bool> MemTable::for_each_within(const ObjectKey& object, const CellName& first,
-                                            CellKind last, const Visit& visit, std::int64_t most) {
+                                            CellKind last, const Visit& visit,
+                                            std::int64_t max_count) {
   if (const auto loaded = load(object); !loaded) {
     return std::unexpected(loaded.error());
   }
-  return CellWalk(*this, object, first, last).run(visit, most, nullptr);
+  return CellWalk(*this, object, first, last).run(visit, max_count, nullptr);
 }
 
 // The cursor also moves after an error, so that no cell is visited twice.

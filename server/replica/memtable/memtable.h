@@ -102,10 +102,11 @@ class MemTable {
   // Requires a kind without element hashes.
   [[nodiscard]] StoreResult<void> for_each_with_prefix(const ObjectKey& object, CellKind kind,
                                                        std::string_view prefix, const Visit& visit);
-  // Like `for_each`, but gives up and returns false after `most` cells. Removed cells count, too.
+  // Like `for_each`, but gives up and returns false after `max_count` cells. Removed cells count,
+  // too.
   [[nodiscard]] StoreResult<bool> for_each_within(const ObjectKey& object, const CellName& first,
                                                   CellKind last, const Visit& visit,
-                                                  std::int64_t most);
+                                                  std::int64_t max_count);
   // Visits the next cells, as far as the step allows, and moves the cursor. Returns true, and sets
   // the cursor to nullopt, if no cell is left.
   using VisitCell = std::function<void(const CellName&, const CellValue&)>;
@@ -128,17 +129,17 @@ class MemTable {
       return {hash_key(db, key), element.empty() ? 0 : hash_key(element)};
     }
   };
-  static constexpr std::size_t most_prefetched = 32;  // in one call
+  static constexpr std::size_t max_prefetched = 32;  // in one call
   void prefetch(std::span<const PrefetchHint> asked) const;
   // For a loop over `items`, at its item `i`: prefetches the objects of the next ones from time to
   // time. Each item would otherwise wait for memory at every step of the way to its object.
   template <typename Item, typename HashOf>
   void prefetch_at(std::size_t i, std::span<const Item> items, const HashOf& key_hash_of) const {
-    if (i % most_prefetched != 0 || i + 1 >= items.size()) {
+    if (i % max_prefetched != 0 || i + 1 >= items.size()) {
       return;
     }
-    SmallVector<PrefetchHint, most_prefetched> hints;
-    for (const Item& item : items.subspan(i, std::min(items.size() - i, most_prefetched))) {
+    SmallVector<PrefetchHint, max_prefetched> hints;
+    for (const Item& item : items.subspan(i, std::min(items.size() - i, max_prefetched))) {
       hints.push_back({key_hash_of(item)});
     }
     prefetch({hints.data(), hints.size()});

@@ -53,8 +53,8 @@ ObjectEntry* ObjectTable::seek(Hand& hand) const {
 }
 
 const ObjectEntry* ObjectTable::draw(std::uint64_t random) const {
-  const std::vector<Slot>& slots = shards_[random / most_slots_ % shards_.size()].slots;
-  return random % most_slots_ < slots.size() ? slots[random % most_slots_].entry() : nullptr;
+  const std::vector<Slot>& slots = shards_[random / max_slots_ % shards_.size()].slots;
+  return random % max_slots_ < slots.size() ? slots[random % max_slots_].entry() : nullptr;
 }
 
 void ObjectTable::prefetch(std::uint64_t key_hash) const {
@@ -126,7 +126,7 @@ void ObjectTable::make_room(Shard& shard) {
 }
 
 void ObjectTable::reserve_at(std::uint64_t key_hash, std::size_t objects) {
-  while (objects >> shard_of(key_hash).depth > most_in_shard) {
+  while (objects >> shard_of(key_hash).depth > max_in_shard) {
     split(key_hash);
   }
   Shard& shard = shard_of(key_hash);
@@ -138,7 +138,7 @@ void ObjectTable::reserve_at(std::uint64_t key_hash, std::size_t objects) {
 void ObjectTable::resize(Shard& shard, std::size_t slots) {
   const std::vector<Slot> old = std::exchange(shard.slots, std::vector<Slot>(slots));
   shard.used = 0;
-  most_slots_ = std::max(most_slots_, slots);
+  max_slots_ = std::max(max_slots_, slots);
   for (const Slot& slot : old) {
     if (!slot.is_free()) {
       put(shard, slot);
@@ -196,8 +196,8 @@ void ObjectTable::insert(ObjectEntry& entry, std::uint64_t key_hash) {
   const std::size_t probes = put(shard, {key_hash, entry});
   ++size_;
   const bool is_crowded = shard.used > least_in_shard && probes > longest_probe;
-  if ((shard.used > most_in_shard || is_crowded) &&
-      shard.depth < std::max<std::size_t>(small_depth, std::bit_width(size_ / most_in_shard))) {
+  if ((shard.used > max_in_shard || is_crowded) &&
+      shard.depth < std::max<std::size_t>(small_depth, std::bit_width(size_ / max_in_shard))) {
     split(key_hash);
   }
 }

@@ -85,7 +85,7 @@ class ObjectTable {
     std::size_t used = 0;
     unsigned depth = 0;  // so many leading bits are the same in all its key hashes
   };
-  static constexpr std::size_t most_in_shard = 2048;
+  static constexpr std::size_t max_in_shard = 2048;
 
   [[nodiscard]] Shard& shard_of(std::uint64_t key_hash) const {
     return *directory_[key_hash >> (key_hash_bits - depth_)];
@@ -105,7 +105,7 @@ class ObjectTable {
   unsigned depth_ = 0;
   std::size_t size_ = 0;
   std::size_t bytes_ = 0;
-  std::size_t most_slots_ = 1;  // no shard has more
+  std::size_t max_slots_ = 1;  // no shard has more
   struct Lookup {
     ObjectKey key;
     std::uint64_t key_hash = hash_key(key);

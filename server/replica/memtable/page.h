@@ -78,7 +78,7 @@ class Page {
   using Ptr = std::unique_ptr<Page, Delete>;
 
   static constexpr std::size_t head_bytes = 10;
-  static constexpr std::size_t most_room = 2048 - head_bytes;
+  static constexpr std::size_t max_room = 2048 - head_bytes;
 
   // An empty page with at least so much room for slots and records.
   [[nodiscard]] static Ptr make(std::size_t room);

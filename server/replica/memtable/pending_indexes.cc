@@ -66,10 +66,10 @@ const PendingIndex::Consumers& PendingIndex::consumers(std::string_view group) c
 }
 
 PendingIndexes::PendingIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
-                               std::size_t few_cells, std::size_t most_bytes)
+                               std::size_t few_cells, std::size_t max_bytes)
     : CellIndexes(cells, cells.backfills(), Backfill::Kind::pending_entries, garbage, uses),
       few_cells_(few_cells),
-      most_bytes_(most_bytes) {}
+      max_bytes_(max_bytes) {}
 
 StoreResult<const PendingIndex*> PendingIndexes::get(const ObjectKey& stream, Yielder* turns) {
   Cached* cached = find(stream);
@@ -109,7 +109,7 @@ void PendingIndexes::note_change(const CellKey& key, const CellView& cell) {
   } else {
     cached->pending.emplace_back(key.cell.subkey());
   }
-  if (is_far_behind(*cached) || cached->index.bytes() > most_bytes_) {
+  if (is_far_behind(*cached) || cached->index.bytes() > max_bytes_) {
     drop(key.object);
   }
 }

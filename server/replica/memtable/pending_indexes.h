@@ -54,13 +54,13 @@ class PendingIndex {
 // of the stream. From then on each change updates it. Runs on: main thread.
 class PendingIndexes : public CellIndexes<PendingIndex> {
  public:
-  // `most_bytes`: of one index.
+  // `max_bytes`: of one index.
   PendingIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses, std::size_t few_cells,
-                 std::size_t most_bytes);
+                 std::size_t max_bytes);
 
   // False if the groups of a stream have too few cells to need an index, or too many for memory.
   [[nodiscard]] bool admits(std::size_t cells) const {
-    return cells > few_cells_ && cells <= most_bytes_ / PendingIndex::bytes_each;
+    return cells > few_cells_ && cells <= max_bytes_ / PendingIndex::bytes_each;
   }
   // The pointer is valid until the next change or eviction. With `turns`, the index is built in
   // turns.
@@ -74,7 +74,7 @@ class PendingIndexes : public CellIndexes<PendingIndex> {
                                           const std::string& subkey) override;
 
   std::size_t few_cells_;
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
 };
 
 }  // namespace starling::replica

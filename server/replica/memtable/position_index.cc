@@ -145,7 +145,7 @@ void PositionIndex::put(std::string_view position, bool present) {
 
 // A position between two pages goes to the end of the earlier page, if that has room.
 void PositionIndex::insert(At at, std::string_view position) {
-  if (at.i == 0 && at.page > 0 && pages_[at.page - 1].size() < PositionPage::most) {
+  if (at.i == 0 && at.page > 0 && pages_[at.page - 1].size() < PositionPage::max_count) {
     at = {at.page - 1, pages_[at.page - 1].size()};
   }
   const auto add_page = [&](std::size_t before, PositionPage page) {
@@ -156,7 +156,7 @@ void PositionIndex::insert(At at, std::string_view position) {
   };
   if (pages_.empty()) {
     add_page(0, {});
-  } else if (const std::size_t size = pages_[at.page].size(); size == PositionPage::most) {
+  } else if (const std::size_t size = pages_[at.page].size(); size == PositionPage::max_count) {
     if (at.i == 0) {
       add_page(at.page, {});
     } else if (at.i == size) {

@@ -17,7 +17,7 @@ namespace starling::replica {
 // and removing the position that was added last leaves no unused bytes.
 class PositionPage {
  public:
-  static constexpr std::size_t most = 128;
+  static constexpr std::size_t max_count = 128;
 
   [[nodiscard]] std::size_t size() const { return slots_.size(); }
   [[nodiscard]] std::size_t bytes() const;

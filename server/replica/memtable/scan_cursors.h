@@ -25,7 +25,7 @@ class ScanCursors {
   };
 
   void keep(Cursor cursor) {
-    if (cursors_.size() == most_cursors) {
+    if (cursors_.size() == max_cursors) {
       (void)take(cursors_.front().key_hash);
     }
     cursors_.push_back(std::move(cursor));
@@ -50,7 +50,7 @@ class ScanCursors {
   }
 
  private:
-  static constexpr std::size_t most_cursors = 8;
+  static constexpr std::size_t max_cursors = 8;
 
   std::vector<Cursor> cursors_;  // the oldest first
   std::uint64_t expires_us_ = 0;

@@ -81,7 +81,7 @@ void ScoreIndex::put_in_vector(std::string_view member, std::optional<double> sc
     const auto place = std::ranges::lower_bound(few_, entry);
     few_.insert(place, std::move(entry));
   }
-  if (few_.size() > most_in_vector) {
+  if (few_.size() > max_in_vector) {
     members_ = std::make_unique<Members>();
     for (const auto& [its_score, name] : std::exchange(few_, {})) {
       put(name, its_score);
@@ -218,7 +218,7 @@ struct ScoreIndexBuilder::Parts {
 };
 
 ScoreIndexBuilder::ScoreIndexBuilder() : parts_(std::make_unique<Parts>()) {
-  parts_->unsorted.reserve(ScoreIndex::most_in_vector);
+  parts_->unsorted.reserve(ScoreIndex::max_in_vector);
 }
 
 ScoreIndexBuilder::~ScoreIndexBuilder() = default;
@@ -265,7 +265,7 @@ bool ScoreIndexBuilder::fill(ScoreIndex& index, std::int64_t& members) {
     parts_->add(increments.front().first.subkey(), none, increments.front().second);
   }
   if (Parts::Run& few = parts_->unsorted;
-      parts_->runs.empty() && few.size() <= ScoreIndex::most_in_vector) {
+      parts_->runs.empty() && few.size() <= ScoreIndex::max_in_vector) {
     std::sort(few.begin(), few.end());
     index.few_.assign(std::move_iterator(few.begin()), std::move_iterator(few.end()));
     return true;

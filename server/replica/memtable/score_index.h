@@ -53,7 +53,7 @@ class ScoreIndex {
 
  private:
   friend class ScoreIndexBuilder;
-  static constexpr std::size_t most_in_vector = 64;
+  static constexpr std::size_t max_in_vector = 64;
   using Vector = std::vector<std::pair<double, Name>>;
   struct Members;
 

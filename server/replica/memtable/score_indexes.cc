@@ -13,7 +13,7 @@ namespace {
 constexpr std::int64_t least_members = 4;  // with fewer, an index costs more than it saves
 constexpr unsigned votes_for_index = 4;
 constexpr std::size_t memory_per_slot = 64U << 10U;
-constexpr std::size_t most_slots = 8192;
+constexpr std::size_t max_slots = 8192;
 
 void set_score(ScoreIndex& index, std::string_view member, const CellValue& base,
                const CellValue& increments) {
@@ -28,7 +28,7 @@ void set_score(ScoreIndex& index, std::string_view member, const CellValue& base
 ScoreIndexes::ScoreIndexes(MemTable& cells, LazyFree& garbage, std::uint64_t& uses,
                            std::size_t memory_bytes)
     : CellIndexes(cells, cells.backfills(), Backfill::Kind::scores, garbage, uses),
-      slot_count_(std::clamp<std::size_t>(memory_bytes / memory_per_slot, 1, most_slots)) {}
+      slot_count_(std::clamp<std::size_t>(memory_bytes / memory_per_slot, 1, max_slots)) {}
 
 // A set may have one of a few slots in a row. With a single one, a ninth of 1,000 sets would share
 // theirs with another set, and get no index. Returns the slot that it holds, or else the weakest.

@@ -17,9 +17,9 @@ namespace starling::replica {
 // Runs on: main thread, or the job.
 class StoredFilter {
  public:
-  // `most_bytes`: with more objects than fit, the filter answers yes for everything.
-  explicit StoredFilter(std::size_t most_bytes)
-      : most_bytes_(most_bytes), objects_(most_bytes), beyond_text_(most_bytes) {}
+  // `max_bytes`: with more objects than fit, the filter answers yes for everything.
+  explicit StoredFilter(std::size_t max_bytes)
+      : max_bytes_(max_bytes), objects_(max_bytes), beyond_text_(max_bytes) {}
 
   // The state has no objects yet.
   void begin_empty() { complete_ = true; }
@@ -32,9 +32,9 @@ class StoredFilter {
   // About so many objects came by writes, and not by the last walk.
   [[nodiscard]] std::uint64_t additions() const { return additions_; }
   // True if a new filter for so many objects would have at least eight bits for each.
-  [[nodiscard]] bool has_room_for(std::uint64_t objects) const { return objects <= most_bytes_; }
+  [[nodiscard]] bool has_room_for(std::uint64_t objects) const { return objects <= max_bytes_; }
   // Call this right after a freeze. The present filter answers until `complete`.
-  void begin_renewal() { next_ = std::make_unique<StoredFilter>(most_bytes_); }
+  void begin_renewal() { next_ = std::make_unique<StoredFilter>(max_bytes_); }
   [[nodiscard]] bool is_in_renewal() const { return next_ != nullptr; }
 
   [[nodiscard]] bool may_hold(std::uint64_t key_hash) const {
@@ -68,7 +68,7 @@ class StoredFilter {
  private:
   [[nodiscard]] std::size_t own_bytes() const { return objects_.bytes() + beyond_text_.bytes(); }
 
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
   std::uint64_t additions_ = 0;
   bool complete_ = false;
   BloomFilter objects_;

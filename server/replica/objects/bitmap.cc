@@ -75,12 +75,12 @@ bool bitmap_bit(const Object& object, std::uint64_t offset) {
       .is_set(offset % BitmapChunk::bit_count);
 }
 
-std::string read_bitmap(const Object& object, std::size_t first, std::size_t most) {
+std::string read_bitmap(const Object& object, std::size_t first, std::size_t max_bytes) {
   const std::size_t size = bitmap_size(object);
   if (first >= size) {
     return {};
   }
-  BitmapText text(first, std::min(most, size - first));
+  BitmapText text(first, std::min(max_bytes, size - first));
   object.transaction().for_each(
       object.key(), BitmapChunk::cell(first / BitmapChunk::byte_count, false),
       CellKind::bitmap_chunk, [&](const CellName& name, const CellValue& value) {

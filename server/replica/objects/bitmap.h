@@ -12,9 +12,9 @@ namespace starling::replica {
 // These three require that the key holds a bitmap. The size is in bytes.
 [[nodiscard]] std::size_t bitmap_size(const Object& object);
 [[nodiscard]] bool bitmap_bit(const Object& object, std::uint64_t offset);
-// Up to `most` bytes from byte `first` on. Reads only their chunks.
+// Up to `max_bytes` bytes from byte `first` on. Reads only their chunks.
 [[nodiscard]] std::string read_bitmap(const Object& object, std::size_t first = 0,
-                                      std::size_t most = SIZE_MAX);
+                                      std::size_t max_bytes = SIZE_MAX);
 
 // True if a plain string of this size may become a bitmap: all members know bitmaps, and its chunks
 // fit into the entry.

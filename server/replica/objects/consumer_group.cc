@@ -287,7 +287,7 @@ bool ConsumerGroup::sees_committed_deliveries() const {
 }
 
 ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visit& visit) {
-  constexpr std::size_t most_delivered_before = 4096;
+  constexpr std::size_t max_delivered_before = 4096;
   const bool committed = sees_committed_deliveries();
   const bool may_stop = read.may_stop && committed && tx_.group_starts() != nullptr;
   std::size_t delivered_before = 0;
@@ -300,7 +300,7 @@ ConsumerGroup::Delivery ConsumerGroup::read(const Read& read, const Stream::Visi
   Stream(object_).for_each(from, last_stream_id, [&](const StreamId& id, const DottedCell& entry) {
     reached = id;
     if (group_.has_delivered(id, entry)) {
-      if (may_stop && ++delivered_before >= most_delivered_before) {
+      if (may_stop && ++delivered_before >= max_delivered_before) {
         has_stopped = true;
         to_end = false;
       }
@@ -377,7 +377,7 @@ const PendingIndex::Consumers* ConsumerGroup::pending_by_consumer() const {
 // The index names the first entries. Each of them costs a search, so a walk finds any further ones.
 void ConsumerGroup::for_each_pending_of(std::string_view consumer, const StreamId& first,
                                         const StreamId& last, const VisitPending& visit) const {
-  constexpr std::size_t most_searches = 256;
+  constexpr std::size_t max_searches = 256;
   StreamId walk_from = first;
   StreamId walk_to = last;
   if (const auto* const index = pending_by_consumer()) {
@@ -389,7 +389,7 @@ void ConsumerGroup::for_each_pending_of(std::string_view consumer, const StreamI
     walk_to = std::min(last, *all.rbegin());
     std::vector<StreamId> ids;  // a copy, because the index may go while a long command pauses
     auto next = all.lower_bound(first);
-    for (; next != all.end() && *next <= last && ids.size() < most_searches; ++next) {
+    for (; next != all.end() && *next <= last && ids.size() < max_searches; ++next) {
       ids.push_back(*next);
     }
     const auto rest = next != all.end() && *next <= last ? std::optional(*next) : std::nullopt;

@@ -36,8 +36,8 @@ class GroupStarts {
   }
   void note(const ObjectKey& key, std::string_view group, StreamGroup::Era era,
             const StreamId& from) {
-    constexpr std::size_t most = 100'000;
-    if (count_ >= most) {
+    constexpr std::size_t max_count = 100'000;
+    if (count_ >= max_count) {
       clear();
     }
     auto& groups = keys_[key];

@@ -43,12 +43,12 @@ void KeyUses::begin_epoch() {
 }
 
 void KeyUses::note_use(std::uint64_t key_hash) {
-  constexpr std::size_t most_report_bytes = 256u << 10;
+  constexpr std::size_t max_report_bytes = 256u << 10;
   if (!is_on()) {  // the policy has changed during a long command
     return;
   }
   Slot& slot = claim(key_hash);
-  if (stamp(slot, next_frequency(slot)) && report_.size() < most_report_bytes) {
+  if (stamp(slot, next_frequency(slot)) && report_.size() < max_report_bytes) {
     put_be(report_, std::uint64_t{slot.count} << key_hash_bits | key_hash);
   }
 }

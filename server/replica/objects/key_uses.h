@@ -24,7 +24,7 @@ class KeyUses {
   // The table never shrinks, except that 0 frees it.
   void reserve(std::size_t bytes);
   [[nodiscard]] bool is_on() const { return !buckets_.empty(); }
-  void rank_by_frequency(bool by_frequency) { by_frequency_ = by_frequency; }
+  void set_ranks_by_frequency(bool by_frequency) { by_frequency_ = by_frequency; }
   [[nodiscard]] bool ranks_by_frequency() const { return by_frequency_; }
   void expect_keys(std::uint64_t keys);
   // After this call every key is reported again at its next use.

@@ -209,9 +209,10 @@ std::int64_t key_count(Transaction& transaction, std::uint8_t db) {
 
 namespace {
 
-// The estimate of the keys if an exact count would need more reads than `most`; otherwise nullopt.
+// The estimate of the keys if an exact count would need more reads than `max_count`; otherwise
+// nullopt.
 std::optional<std::int64_t> estimate_if_slow(Transaction& transaction, std::uint8_t db,
-                                             std::size_t most) {
+                                             std::size_t max_count) {
   if (transaction.error() || !transaction.empty()) {
     return std::nullopt;
   }
@@ -219,7 +220,7 @@ std::optional<std::int64_t> estimate_if_slow(Transaction& transaction, std::uint
   if (!estimate) {
     transaction.fail(estimate.error());
   }
-  return estimate && estimate->reads > most ? std::optional(estimate->keys) : std::nullopt;
+  return estimate && estimate->reads > max_count ? std::optional(estimate->keys) : std::nullopt;
 }
 
 }  // namespace

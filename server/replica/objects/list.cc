@@ -86,7 +86,7 @@ void List::for_each_back(std::size_t count, const Visit& visit) const {
 
 // A step backwards costs some six times as much as one forwards. So a search from the right walks
 // back only through the elements near that end, and reads the others from the left.
-std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::size_t most,
+std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::size_t max_count,
                                     std::size_t compared) const {
   const std::size_t size = this->size();
   compared = std::min(compared, size);
@@ -96,7 +96,7 @@ std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::si
       found.push_back({number, std::string(position)});
       tx_.charge(position.size());
     }
-    return found.size() < most && !tx_.error();
+    return found.size() < max_count && !tx_.error();
   };
   std::size_t number = 0;
   if (end == ListEnd::left) {
@@ -108,14 +108,14 @@ std::vector<List::Match> List::find(std::string_view value, ListEnd end, std::si
   number = size;
   for_each_back(near,
                 [&](auto position, auto element) { return look(--number, position, element); });
-  if (const std::size_t found_near = found.size(); found_near < most) {
+  if (const std::size_t found_near = found.size(); found_near < max_count) {
     number = size - compared;
     for_each(number, compared - near, [&](auto position, auto element) {
       (void)look(number++, position, element);
       return !tx_.error();
     });
     std::ranges::reverse(std::span(found).subspan(found_near));
-    found.resize(std::min(most, found.size()));
+    found.resize(std::min(max_count, found.size()));
   }
   return found;
 }

@@ -39,9 +39,9 @@ class List {
     std::size_t number = 0;
     std::string position;
   };
-  // Returns up to `most` elements with this value, in their order from this end. Looks only at the
-  // `compared` elements at that end.
-  [[nodiscard]] std::vector<Match> find(std::string_view value, ListEnd end, std::size_t most,
+  // Returns up to `max_count` elements with this value, in their order from this end. Looks only at
+  // the `compared` elements at that end.
+  [[nodiscard]] std::vector<Match> find(std::string_view value, ListEnd end, std::size_t max_count,
                                         std::size_t compared = SIZE_MAX) const;
   [[nodiscard]] std::vector<Element> elements(std::size_t first, std::size_t count) const;
   // Returns up to `count` elements from this end, the outermost first.

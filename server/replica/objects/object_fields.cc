@@ -78,7 +78,7 @@ bool Object::surely_has_live_field() const {
   if (!outline) {
     return false;  // the next read reports the error
   }
-  if (outline->most_ended < static_cast<std::uint64_t>(size(ObjectType::hash))) {
+  if (outline->max_ended < static_cast<std::uint64_t>(size(ObjectType::hash))) {
     return true;
   }
   return outline->last && field_deadline(*outline->last).value_or(never_expires) > tx_.now_ms() &&

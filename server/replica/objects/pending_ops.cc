@@ -31,7 +31,7 @@ void PendingOps::add_last(std::span<const Op> ops, Seen seen) {
   list_.push_back({ops.size() - 1, seen});
   if (filter_ != nullptr) {
     filter(ops.back().key);
-  } else if (list_.size() > most_without_filter) {
+  } else if (list_.size() > max_without_filter) {
     filter_ = std::make_unique<Filter>();
     for (const Pending& pending : list_) {
       filter(ops[pending.op].key);

@@ -51,7 +51,7 @@ class PendingOps {
   void clear();
 
  private:
-  static constexpr std::size_t most_without_filter = 16;
+  static constexpr std::size_t max_without_filter = 16;
   using Filter = std::bitset<std::size_t{1} << 14>;
 
   void filter(const CellKey& key);

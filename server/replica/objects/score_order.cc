@@ -91,29 +91,30 @@ void ScoreOrder::for_each(std::size_t rank, std::size_t count, Direction directi
     stored_.for_each(rank, count, direction, visit);
     return;
   }
-  constexpr std::size_t most_at_once = 64;
+  constexpr std::size_t max_at_once = 64;
   const std::size_t size = this->size();
   for (std::size_t left = rank < size ? std::min(count, size - rank) : 0; left > 0;) {
     const std::size_t visited =
-        visit_some(place(rank, direction), std::min(left, most_at_once), direction, visit);
+        visit_some(place(rank, direction), std::min(left, max_at_once), direction, visit);
     rank += visited;
     left -= visited;
   }
 }
 
-// Visits up to `most` members, and at least one. Ends early if it meets too many removed ones:
+// Visits up to `max_count` members, and at least one. Ends early if it meets too many removed ones:
 // `place` passes over these faster.
-std::size_t ScoreOrder::visit_some(const MergedPlace& from, std::size_t most, Direction direction,
+std::size_t ScoreOrder::visit_some(const MergedPlace& from, std::size_t max_count,
+                                   Direction direction,
                                    const std::function<void(const Entry&)>& visit) const {
-  const auto stored = some_of(stored_, from.stored, most, direction);
-  const auto added = some_of(changes_->added, from.added, most, direction);
+  const auto stored = some_of(stored_, from.stored, max_count, direction);
+  const auto added = some_of(changes_->added, from.added, max_count, direction);
   auto old = stored.begin();
   auto own = added.begin();
-  for (std::size_t visited = 0; visited < most; ++visited) {
+  for (std::size_t visited = 0; visited < max_count; ++visited) {
     while (old != stored.end() && changes_->removed.score(*old->member)) {
       ++old;
     }
-    if (old == stored.end() && stored.size() == most) {
+    if (old == stored.end() && stored.size() == max_count) {
       return visited;  // more stored members may follow
     }
     const bool takes_own =
@@ -121,7 +122,7 @@ std::size_t ScoreOrder::visit_some(const MergedPlace& from, std::size_t most, Di
     const Ranked& next = takes_own ? *own++ : *old++;
     visit({next.score, *next.member});
   }
-  return most;
+  return max_count;
 }
 
 }  // namespace starling::replica

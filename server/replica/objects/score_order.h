@@ -50,7 +50,7 @@ class ScoreOrder {
 
  private:
   [[nodiscard]] MergedPlace place(std::size_t rank, Direction direction) const;
-  std::size_t visit_some(const MergedPlace& from, std::size_t most, Direction direction,
+  std::size_t visit_some(const MergedPlace& from, std::size_t max_count, Direction direction,
                          const std::function<void(const Entry&)>& visit) const;
 
   const ScoreIndex& stored_;

@@ -272,9 +272,9 @@ void Transaction::keep_in_one_entry(const std::function<void()>& write) {
 }
 
 void Transaction::part() {
-  constexpr std::size_t most_bytes = 256u << 10;
+  constexpr std::size_t max_bytes = 256u << 10;
   if (spend(1) && writes_parts() && walks_ == 0 &&
-      (ops_.size() >= request_.long_run->ops_per_part() || bytes_ >= most_bytes)) {
+      (ops_.size() >= request_.long_run->ops_per_part() || bytes_ >= max_bytes)) {
     if (mutant("part_drops_op")) {
       ops_.pop_back();
     }
@@ -316,12 +316,12 @@ void Transaction::emit(CellKey&& key, What&& change) {
 
 template <typename What>
 void Transaction::emit_later_put(CellKey&& key, What&& change, Seen seen) {
-  constexpr std::size_t most_pending = 1024;
+  constexpr std::size_t max_pending = 1024;
   if (error_ || !fits_entry()) [[unlikely]] {  // further ops would only take memory
     stop_too_large();
     return;
   }
-  if (pending_.size() == most_pending) {
+  if (pending_.size() == max_pending) {
     settle();
   }
   emit(std::move(key), std::forward<What>(change));
@@ -377,10 +377,10 @@ bool Transaction::count(const PendingOps::Pending& pending, Counts& sum) const {
 // The change of the counts by the pending ops. The overlay takes them over if they are many, or do
 // not tell enough.
 Counts Transaction::count_pending(const ObjectKey& object) {
-  constexpr std::size_t most_counted = 32;
+  constexpr std::size_t max_counted = 32;
   Counts sum;
   const auto around = pending_.around(ops_, object);
-  bool known = around.size() <= most_counted;
+  bool known = around.size() <= max_counted;
   for (auto one = around.begin(); known && one != around.end(); ++one) {
     known = ops_[one->op].key.object != object || count(*one, sum);
   }

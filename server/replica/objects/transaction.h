@@ -114,14 +114,14 @@ class Transaction {
   // Stops the command when it reads more cells than this. Then `too_long` is true, and the command
   // runs again as a long command. So it must have no effects outside the transaction before its
   // end.
-  void limit_steps(std::size_t steps) { request_.steps_left = steps; }
+  void set_max_steps(std::size_t steps) { request_.steps_left = steps; }
   [[nodiscard]] bool too_long() const { return request_.too_long; }
   // True if the command was stopped and has to run again. Its results so far are useless.
   [[nodiscard]] bool must_retry() const {
     return request_.too_long || (error_ && error_->code == StoreError::Code::would_block);
   }
   // Makes the command a long command, which pauses through `run`.
-  void take_turns(LongRun& run) { request_.long_run = &run; }
+  void set_long_run(LongRun& run) { request_.long_run = &run; }
   [[nodiscard]] bool is_long() const { return request_.long_run != nullptr; }
   // Like `step`, but a long command first writes its ops so far, so that it can pause.
   bool end_part();
@@ -154,12 +154,12 @@ class Transaction {
   // in a batch, because strong keys have one writer.
   [[nodiscard]] bool alone() const { return context_.is_single_node || is_batch(); }
   // A node may join while a long command pauses.
-  void be_alone(bool alone) { context_.is_single_node = alone; }
+  void set_single_node(bool alone) { context_.is_single_node = alone; }
   // The context of the trace to which the writes belong; empty: none is recorded. It must outlive
   // the transaction.
-  void belongs_to(std::string_view trace) { request_.trace = trace; }
+  void set_trace(std::string_view trace) { request_.trace = trace; }
   [[nodiscard]] std::string_view trace() const { return request_.trace; }
-  void mark_as_blocking_pop() { is_blocking_pop_ = true; }
+  void set_blocking_pop() { is_blocking_pop_ = true; }
   [[nodiscard]] bool is_blocking_pop() const { return is_blocking_pop_; }
   [[nodiscard]] StreamTag stream_tag() const { return alone() ? 0 : context_.feature_rules->tag; }
   // False if a member does not know the data of format 2 yet. The transaction then has an error.
@@ -177,7 +177,7 @@ class Transaction {
 
   // -- key eviction --
   // Null: the keys of the command do not count as used. `uses` must be on.
-  void note_uses_in(KeyUses* uses) { uses_ = uses; }
+  void set_key_uses(KeyUses* uses) { uses_ = uses; }
   void note_use(const ObjectKey& key) {
     if (uses_ != nullptr) [[unlikely]] {
       uses_->note_use(hash_key(key));
@@ -336,7 +336,7 @@ class Transaction {
   // Writes the hidden changes of a field. Returns false if there are none.
   bool write_hidden_field(const ObjectKey& object, std::string_view field);
   // For expiry itself: fields with deadlines up to this time are deleted, and none are hidden.
-  void expire_through(std::int64_t unix_ms) { request_.expires_through_ms = unix_ms; }
+  void set_expires_through(std::int64_t unix_ms) { request_.expires_through_ms = unix_ms; }
   [[nodiscard]] std::optional<std::int64_t> expires_through() const {
     return request_.expires_through_ms;
   }
@@ -387,7 +387,7 @@ class Transaction {
 
   void stop_for_guard() { fail({StoreError::Code::would_block, ""}); }
   void rebuild_overlay();
-  // Counts cells against `limit_steps`. Returns false if the limit is reached.
+  // Counts cells against `set_max_steps`. Returns false if the limit is reached.
   bool spend(std::size_t steps);
   [[nodiscard]] bool writes_parts() const {
     return request_.long_run != nullptr && request_.has_parts;

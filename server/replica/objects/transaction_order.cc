@@ -184,7 +184,7 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
   std::optional<std::string> next = std::string();
   std::string last;
   std::size_t batch = 4;
-  constexpr std::size_t most = 256;
+  constexpr std::size_t max_count = 256;
   while (next && last.empty() && step(batch)) {
     auto read = walk_back(memtable_, object, kind, *next, batch,
                           [&](const CellName& name, const CellValue& value) {
@@ -198,7 +198,7 @@ std::string Transaction::last_stored(const ObjectKey& object, CellKind kind) {
       return {};
     }
     next = std::move(*read);
-    batch = std::min(batch * 4, most);
+    batch = std::min(batch * 4, max_count);
   }
   if (!error_) {
     note_end(memtable_.in_memory(object), kind, ListEnd::right, last);

@@ -34,14 +34,14 @@ void Transaction::for_each(const ObjectKey& object, const CellName& first, CellK
 // Expiry has no other way to pass them.
 StoreResult<void> Transaction::for_each_limited(const ObjectKey& object, const CellName& first,
                                                 CellKind last, const MemTable::Visit& visit) {
-  constexpr std::int64_t most_removed = 16'384;
+  constexpr std::int64_t max_removed = 16'384;
   const auto count_and_visit = [&](const CellName& name, const CellValue& value) {
     return spend(1) ? visit(name, value) : MemTable::Walk::stop;
   };
-  const std::int64_t most = request_.expires_through_ms
-                                ? INT64_MAX
-                                : static_cast<std::int64_t>(*request_.steps_left) + most_removed;
-  const auto is_whole = memtable_.for_each_within(object, first, last, count_and_visit, most);
+  const std::int64_t max_count =
+      request_.expires_through_ms ? INT64_MAX
+                                  : static_cast<std::int64_t>(*request_.steps_left) + max_removed;
+  const auto is_whole = memtable_.for_each_within(object, first, last, count_and_visit, max_count);
   if (!is_whole) {
     return std::unexpected(is_whole.error());
   }
@@ -153,7 +153,7 @@ void Transaction::for_each_back(const ObjectKey& object, CellKind kind, const st
     }
   };
   std::size_t batch = 4;  // usually the last cell is wanted
-  constexpr std::size_t most = 256;
+  constexpr std::size_t max_count = 256;
   std::optional<std::string> next(end.subkey());
   if (killed(object)) {
     next.reset();
@@ -173,7 +173,7 @@ void Transaction::for_each_back(const ObjectKey& object, CellKind kind, const st
       return;
     }
     next = std::move(*read);
-    batch = std::min(batch * 4, most);
+    batch = std::min(batch * 4, max_count);
   }
   if (!error_) {
     show_mine_behind(nullptr);

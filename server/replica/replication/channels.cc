@@ -48,7 +48,7 @@ std::uint32_t PeerSubscription::listeners(std::uint64_t channel) const {
 }
 
 bool PeerSubscription::offer(const wire::Message& message) {
-  if (waiting_bytes_ >= most_waiting) {
+  if (waiting_bytes_ >= max_waiting) {
     return false;
   }
   waiting_bytes_ += wire::weight(message);
@@ -60,14 +60,14 @@ bool PeerSubscription::offer(const wire::Message& message) {
 // has room for the single messages of other clients.
 std::uint64_t PeerSubscription::delay_us(std::uint64_t now_us) const {
   constexpr std::uint64_t slowdown_us = 1000;
-  if (waiting_bytes_ < most_waiting / 2) {
+  if (waiting_bytes_ < max_waiting / 2) {
     return 0;
   }
   if (const std::uint64_t since_us = waiting_.front().since_us;
-      since_us != 0 && since_us + patience_us <= now_us) {
+      since_us != 0 && since_us + timeout_us <= now_us) {
     return 0;
   }
-  return waiting_bytes_ < most_waiting / 4 * 3 ? slowdown_us : patience_us;
+  return waiting_bytes_ < max_waiting / 4 * 3 ? slowdown_us : timeout_us;
 }
 
 std::vector<wire::Message> PeerSubscription::take(std::uint64_t now_us) {
@@ -78,7 +78,7 @@ std::vector<wire::Message> PeerSubscription::take(std::uint64_t now_us) {
   while (!waiting_.empty()) {
     const std::size_t bytes = wire::weight(waiting_.front().message);
     const std::uint64_t under_way = sent_ - std::min(sent_, acknowledged_);
-    if (under_way > most_unacknowledged && under_way + bytes > most_under_way) {
+    if (under_way > max_unacknowledged && under_way + bytes > max_in_flight) {
       break;
     }
     sent_ += bytes;
@@ -181,7 +181,7 @@ void Channels::offer(PeerSubscription& subscription, const wire::Message& messag
 void Channels::keep_recent(Recent recent) {
   recent_bytes_ += wire::weight(recent.message);
   recent_.push_back(std::move(recent));
-  while (recent_.size() > most_recent || recent_bytes_ > most_recent_bytes) {
+  while (recent_.size() > max_recent || recent_bytes_ > max_recent_bytes) {
     recent_bytes_ -= wire::weight(recent_.front().message);
     recent_.pop_front();
   }
@@ -191,7 +191,7 @@ void Channels::forget_recent(std::uint64_t now_us) {
   for (auto one = recent_.rbegin(); one != recent_.rend() && one->at_us == 0; ++one) {
     one->at_us = now_us;
   }
-  while (!recent_.empty() && recent_.front().at_us + most_recent_us < now_us) {
+  while (!recent_.empty() && recent_.front().at_us + max_recent_us < now_us) {
     recent_bytes_ -= wire::weight(recent_.front().message);
     recent_.pop_front();
   }
@@ -230,7 +230,7 @@ void Channels::heard(wire::Messages messages) {
   for (wire::Message& message : messages.messages) {
     const std::size_t bytes = wire::weight(message);
     ++counts_.received;
-    if (heard_bytes_ + bytes > most_heard) {
+    if (heard_bytes_ + bytes > max_heard) {
       ++counts_.dropped;
       continue;
     }

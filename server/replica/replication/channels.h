@@ -32,12 +32,12 @@ enum class Reach : std::uint8_t { nothing, global_channels, all_channels };
 // wait. A long queue slows publishers down. A full one drops messages, for this peer alone.
 class PeerSubscription {
  public:
-  static constexpr std::size_t most_under_way = 1u << 20;  // a larger message is sent alone
+  static constexpr std::size_t max_in_flight = 1u << 20;  // a larger message is sent alone
   // The receiver may leave so many bytes unacknowledged for ever.
-  static constexpr std::size_t most_unacknowledged = most_under_way / 4;
-  static constexpr std::size_t most_waiting = 8u << 20;  // and one more message
+  static constexpr std::size_t max_unacknowledged = max_in_flight / 4;
+  static constexpr std::size_t max_waiting = 8u << 20;  // and one more message
   // A peer that leaves a message in the queue for so long delays no publisher.
-  static constexpr std::uint64_t patience_us = 1'000'000;
+  static constexpr std::uint64_t timeout_us = 1'000'000;
 
   void set_reach(Reach reach) { reach_ = reach; }
   [[nodiscard]] bool carries(bool is_shard) const {
@@ -83,7 +83,7 @@ class MessageReceiver {
   // Leaves out messages that arrive twice or too late.
   [[nodiscard]] wire::Messages receive(wire::Messages messages);
   [[nodiscard]] bool is_ack_due() const {
-    return bytes_ > acknowledged_ + PeerSubscription::most_unacknowledged;
+    return bytes_ > acknowledged_ + PeerSubscription::max_unacknowledged;
   }
   // Returns Ack::message_bytes.
   [[nodiscard]] std::uint64_t acknowledge() { return acknowledged_ = bytes_; }
@@ -98,7 +98,7 @@ class MessageReceiver {
 class Channels {
  public:
   // Bytes that wait for the listener; more messages are dropped.
-  static constexpr std::size_t most_heard = 64u << 20;
+  static constexpr std::size_t max_heard = 64u << 20;
 
   // -- the listener's side --
   // Subscribes to a channel. Each `listen` needs one `leave`.
@@ -129,7 +129,7 @@ class Channels {
   // Also sends the peer the messages of the last moments that it would have got if its interest
   // had been known: its client has the answer of SUBSCRIBE already.
   void interest(Connection peer, const wire::Interest& interest);
-  // Ends a tick: messages older than `most_recent_us` are not sent to new subscribers any more.
+  // Ends a tick: messages older than `max_recent_us` are not sent to new subscribers any more.
   void forget_recent(std::uint64_t now_us);
   void acknowledged(Connection peer, std::uint64_t bytes);
   void heard(wire::Messages messages);
@@ -151,7 +151,7 @@ class Channels {
   [[nodiscard]] const Counts& counts() const { return counts_; }
 
   // A subscription should reach every node within this time.
-  static constexpr std::uint64_t most_recent_us = 300'000;
+  static constexpr std::uint64_t max_recent_us = 300'000;
 
  private:
   // A message that some peers did not want.
@@ -161,8 +161,8 @@ class Channels {
     std::vector<Connection> missed;
     std::uint64_t at_us = 0;  // the end of its tick; 0 until then
   };
-  static constexpr std::size_t most_recent = 4096;
-  static constexpr std::size_t most_recent_bytes = 4u << 20;
+  static constexpr std::size_t max_recent = 4096;
+  static constexpr std::size_t max_recent_bytes = 4u << 20;
 
   void offer(PeerSubscription& subscription, const wire::Message& message);
   void keep_recent(Recent recent);

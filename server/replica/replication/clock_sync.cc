@@ -27,7 +27,7 @@ void ClockSync::note_clocks(Link& link, Clocks heard, Now now) {
   for (wire::ProcessClock& other : heard.others) {
     other.clock_ms += deadline_ms - std::min(heard.deadline_ms, deadline_ms);
   }
-  clocks.told(heard.others, now);
+  clocks.merge_reported(heard.others, now);
   heard_clocks_.insert(link.node);
 }
 

@@ -56,7 +56,7 @@ void Handshake::send_hello(Link& link, Now now) {
   hello.clock_ms = now.unix_ms;
   hello.ready = own_.is_ready;
   hello.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
-  hello.clocks = group_.deadline_clocks().to_tell(now);
+  hello.clocks = group_.deadline_clocks().to_send(now);
   hello.resp_address = config_.resp_address;
   hello.predecessors = membership_.predecessors();
   outbox_.send(link.connection, std::move(hello));

@@ -128,7 +128,7 @@ void Heartbeats::send_heartbeat(Link& link, Now now) {
   heartbeat.shard = link.announced.shard = group_.shard_tag();
   heartbeat.key_rows = link.announced.key_rows = group_.disk_format().key_rows();
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
-  heartbeat.clocks = group_.deadline_clocks().to_tell(now);
+  heartbeat.clocks = group_.deadline_clocks().to_send(now);
   heartbeat.echo = link.timing.round_trip.echo(now.monotonic_us);
   for (const auto& [connection, other] : links_) {
     if (other.greeted && heartbeat.linked.size() < wire::max_members) {

@@ -29,9 +29,9 @@ class PeerBreaker {
     return state(now_us) == Breaker::half_open && late_us_ == 0;
   }
 
-  // The peer gets the pull that `wants_probe` asks for. `patience_us`: an answer after that time is
+  // The peer gets the pull that `wants_probe` asks for. `timeout_us`: an answer after that time is
   // too late.
-  void probe(std::uint64_t now_us, std::uint64_t patience_us) { late_us_ = now_us + patience_us; }
+  void probe(std::uint64_t now_us, std::uint64_t timeout_us) { late_us_ = now_us + timeout_us; }
   void answered(std::uint64_t now_us) {
     if (now_us < late_us_) {
       is_closed_ = true;

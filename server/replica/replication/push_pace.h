@@ -14,7 +14,7 @@ class PushPace {
  public:
   // True if so many ops should wait for more.
   [[nodiscard]] bool gathers(std::uint64_t ops, std::uint64_t now_us) const {
-    return ops < most_ops && now_us < pushed_us_ + (is_steady() ? steady_gather_us : gather_us);
+    return ops < max_ops && now_us < pushed_us_ + (is_steady() ? steady_gather_us : gather_us);
   }
   // The time for the timer.
   [[nodiscard]] std::uint64_t latest_push_us() const {
@@ -29,7 +29,7 @@ class PushPace {
   }
 
  private:
-  static constexpr std::uint64_t most_ops = 64;
+  static constexpr std::uint64_t max_ops = 64;
   static constexpr std::uint64_t gather_us = 500;
   static constexpr std::uint64_t steady_gather_us = 750;
   static constexpr std::uint64_t pause_us = 2500;  // ends a flow

@@ -12,12 +12,12 @@ constexpr std::uint64_t digest_timeout_us = 5'000'000;  // if a client sends no 
 // The longest time for which a peer waits. Older versions send no time; for them this one is used.
 constexpr std::uint64_t peer_timeout_ms = 600'000;
 constexpr std::uint64_t idle_walk_us = 30'000'000;  // how long a walk without waiters is kept
-constexpr std::size_t most_digest_waiters = 1024;
+constexpr std::size_t max_digest_waiters = 1024;
 
 }  // namespace
 
 void DigestRounds::begin(const ClientRequest& request, Now now) {
-  if (rounds_.size() >= most_digest_waiters) {
+  if (rounds_.size() >= max_digest_waiters) {
     pending_.refuse(request,
                     {wire::ErrorCode::busy, "too many clients wait for digests; retry later"});
     return;
@@ -78,7 +78,7 @@ void DigestRounds::run(Now now) {
 
 void DigestRounds::take_messages(Now now) {
   for (const auto& question : std::exchange(questions_, {})) {
-    if (waiters_.size() < 2 * most_digest_waiters) {  // a peer without an answer asks again
+    if (waiters_.size() < 2 * max_digest_waiters) {  // a peer without an answer asks again
       const std::uint64_t wait_ms = question.wait_ms == 0 ? peer_timeout_ms : question.wait_ms;
       wait(question, now.monotonic_us + std::min(wait_ms, peer_timeout_ms) * 1000);
     }

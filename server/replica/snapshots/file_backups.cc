@@ -52,7 +52,7 @@ void FileBackups::serve(const ClientRequest& request, const wire::Command& comma
 }
 
 void FileBackups::begin(const ClientRequest& request, Now now) {
-  if (folders_.size() + beginning_ >= most_folders) {
+  if (folders_.size() + beginning_ >= max_folders) {
     pending_.refuse(request, {wire::ErrorCode::busy, "too many backups are running; retry later"});
     return;
   }

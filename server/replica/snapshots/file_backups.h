@@ -35,7 +35,7 @@ class FileBackups {
 
  private:
   // Each folder keeps the disk space of files that compactions have replaced.
-  static constexpr std::size_t most_folders = 8;
+  static constexpr std::size_t max_folders = 8;
 
   struct Folder {
     std::shared_ptr<const StateFiles> files;

@@ -75,7 +75,7 @@ std::string_view choose_bucket(const wire::Command& command, SnapshotJob::Params
 
 // Reads the options that each page of a walk repeats. Returns the problem; empty if there is none.
 std::string_view read_options(const wire::Command& command, SnapshotJob::Params& job) {
-  constexpr std::uint64_t most_bytes = 16u << 20;
+  constexpr std::uint64_t max_bytes = 16u << 20;
   const auto wanted = static_cast<std::uint64_t>(std::max<std::int64_t>(command.number, 1));
   job.db = command.db;
   job.prefix = command.key;
@@ -84,11 +84,11 @@ std::string_view read_options(const wire::Command& command, SnapshotJob::Params&
     job.limit = std::min<std::uint64_t>(wanted, 100'000);
   } else if (command.code == wire::CommandCode::backup) {
     job.kind = SnapshotJobKind::backup;
-    job.limit = command.number == 0 ? 0 : std::min(wanted, most_bytes);
+    job.limit = command.number == 0 ? 0 : std::min(wanted, max_bytes);
     job.known = argument(command, 1);
   } else if (command.code == wire::CommandCode::export_) {
     job.kind = SnapshotJobKind::export_;
-    job.limit = std::min(wanted, most_bytes);
+    job.limit = std::min(wanted, max_bytes);
     count_from(argument(command, 1), job);
   } else {
     job.kind = SnapshotJobKind::verify;

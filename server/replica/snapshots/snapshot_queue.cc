@@ -24,7 +24,7 @@ void SnapshotQueue::start_jobs(Effects& effects, Now now) {
     waiting_.pop_front();
     // If nothing is dirty, the last checkpoint had all of it, and no other will come.
     if (next.after_checkpoint > checkpoints_.ingested() && group_.dirty()) {
-      if (checkpoints_.failures() >= next.failures_before + most_failures &&
+      if (checkpoints_.failures() >= next.failures_before + max_failures &&
           !checkpoints_.failure().empty()) {
         fail(next,
              {StoreError::Code::io,

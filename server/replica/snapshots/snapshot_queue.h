@@ -30,7 +30,7 @@ class SnapshotQueue {
       : group_(group), checkpoints_(checkpoints) {}
 
   // True if requests of clients and peers should add no more jobs.
-  [[nodiscard]] bool full() const { return waiting_.size() + running_.size() >= most_jobs; }
+  [[nodiscard]] bool full() const { return waiting_.size() + running_.size() >= max_jobs; }
   // The queue gives the job its number.
   void add(SnapshotJob::Params job, OnDone on_done);
   void start_jobs(Effects& effects, Now now);
@@ -40,8 +40,8 @@ class SnapshotQueue {
   void done(SnapshotJobDone done, Now now);
 
  private:
-  static constexpr std::size_t most_jobs = 64;
-  static constexpr std::uint64_t most_failures = 3;
+  static constexpr std::size_t max_jobs = 64;
+  static constexpr std::uint64_t max_failures = 3;
 
   struct WaitingJob {
     SnapshotJob::Params job;

@@ -10,9 +10,9 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::uint32_t most_symbols_asked = 1u << 24;
-constexpr std::uint64_t idle_lent_us = 300'000'000;   // for a snapshot that nobody reads
-constexpr std::size_t most_answer_bytes = 78u << 20;  // of the 80 MiB of a frame
+constexpr std::uint32_t max_symbols_asked = 1u << 24;
+constexpr std::uint64_t idle_lent_us = 300'000'000;  // for a snapshot that nobody reads
+constexpr std::size_t max_slice_bytes = 78u << 20;   // of the 80 MiB of a frame
 
 // Each slice costs a round trip, so a distant peer gets larger ones.
 std::uint64_t slice_bytes(const Link* link, const Config& config) {
@@ -109,7 +109,7 @@ void SnapshotSender::answer(Question question, Now now) {
     return;  // the peer will ask again, or this is a repeated request
   }
   auto only = RowNumbers::decode(question.pull.salt, question.pull.only);
-  if (!only || question.pull.symbols > most_symbols_asked) {
+  if (!only || question.pull.symbols > max_symbols_asked) {
     return;  // no version of Starling sends such a request
   }
   SnapshotJob::Params job;
@@ -155,7 +155,7 @@ void SnapshotSender::refuse(const Question& question) {
 void SnapshotSender::send(const Question& question, std::shared_ptr<const RowNumbers> only,
                           SnapshotJobDone done, Now now) {
   nodes_with_job_.erase(question.node);
-  if (done.error || done.rows.size() > most_answer_bytes) {
+  if (done.error || done.rows.size() > max_slice_bytes) {
     pending_.report(Severity::error,
                     "cannot give another node the state that it needs: " +
                         (done.error ? done.error->message : too_large(last_key_of(done.rows))));
@@ -192,13 +192,13 @@ void SnapshotSender::send(const Question& question, std::shared_ptr<const RowNum
                             .has_files = done.files != nullptr});
 }
 
-std::uint64_t SnapshotSender::needed_position(std::uint64_t most_log_bytes) {
+std::uint64_t SnapshotSender::needed_position(std::uint64_t max_log_bytes) {
   std::uint64_t oldest = UINT64_MAX;
   for (auto& [node, lent] : lent_) {
     if (lent.outlived_log || has_entries_of(node, lent)) {
       continue;
     }
-    if (store_.log_bytes(lent.position) <= most_log_bytes) {
+    if (store_.log_bytes(lent.position) <= max_log_bytes) {
       oldest = std::min(oldest, lent.position);
       continue;
     }

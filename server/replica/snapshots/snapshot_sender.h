@@ -36,8 +36,8 @@ class SnapshotSender {
   void end_all();
   // A peer that has copied a snapshot then needs the log behind it. Returns the position of the
   // oldest snapshot, or the largest number if there is none. Ignores snapshots whose entries the
-  // peer has on its disk, and those with more than `most_log_bytes` of log behind them.
-  [[nodiscard]] std::uint64_t needed_position(std::uint64_t most_log_bytes);
+  // peer has on its disk, and those with more than `max_log_bytes` of log behind them.
+  [[nodiscard]] std::uint64_t needed_position(std::uint64_t max_log_bytes);
 
   [[nodiscard]] std::uint64_t bytes_sent() const { return bytes_sent_; }
 

@@ -35,7 +35,7 @@ StoreResult<void> Expiry::step(Group& group, const Rank& rank, const Time& time)
   }
   // Each command on a hash pays for all of its fields that have ended. Such commands would leave
   // expiry few steps, so it catches up at once, which takes about as long as one of them.
-  const std::size_t hidden = group.memtable().indexes().field_deadlines.take_most_hidden();
+  const std::size_t hidden = group.memtable().indexes().field_deadlines.take_peak_hidden();
   steps_behind_ = std::max(steps_behind_, hidden / Object::fields_per_expiry);
   if (time.now.monotonic_us < due_us_ && hidden < Object::fields_per_expiry) {
     return {};
@@ -100,10 +100,10 @@ std::vector<Expiry::Turn> Expiry::take_turns(Group& group, const Time& time) {
   const Now now = time.now;
   const strong::Settings* const rules = group.strong().rules();
   std::vector<Turn> strong;
-  const std::size_t most = one_by_one_ > 0 ? 1 : keys_per_step;
+  const std::size_t max_count = one_by_one_ > 0 ? 1 : keys_per_step;
   one_by_one_ -= one_by_one_ > 0 ? 1 : 0;
   std::vector<Turn> mine;
-  while (mine.size() < most && strong.size() < keys_per_step && !turns_.empty() &&
+  while (mine.size() < max_count && strong.size() < keys_per_step && !turns_.empty() &&
          turns_.begin()->first <= now.monotonic_us) {
     Turn turn = std::move(turns_.begin()->second);
     turns_.erase(turns_.begin());
@@ -150,9 +150,9 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
   bool awaits_backfill = false;
   const auto ran = group.run(
       [&](Transaction& transaction) {
-        transaction.limit_steps(cells_per_step);
-        transaction.expire_through(time.due_ms);
-        group.memtable().backfills().defer_for(&backfills_);
+        transaction.set_max_steps(cells_per_step);
+        transaction.set_expires_through(time.due_ms);
+        group.memtable().backfills().set_waits(&backfills_);
         for (std::size_t i = 0; i < mine.size(); ++i) {
           group.memtable().prefetch_at(i, std::span<const Turn>(mine),
                                        [](const Turn& turn) { return hash_key(turn.key); });
@@ -162,7 +162,7 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
             expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);
           }
         }
-        group.memtable().backfills().defer_for(nullptr);
+        group.memtable().backfills().set_waits(nullptr);
         too_long = transaction.too_long();
         awaits_backfill = transaction.must_retry() && !too_long;
       },
@@ -252,8 +252,8 @@ void Expiry::check_strong(Group& group, Turn turn, const Time& time) {
   Findings findings;
   const auto ran = group.run(
       [&](Transaction& transaction) {
-        transaction.limit_steps(cells_per_step);
-        transaction.expire_through(time.due_ms);
+        transaction.set_max_steps(cells_per_step);
+        transaction.set_expires_through(time.due_ms);
         expire_key(transaction, group.memtable(), turn, time.due_ms, findings);
         if (!transaction.writes_nothing()) {
           transaction.fail(stopped());
@@ -277,7 +277,7 @@ void Expiry::expire_strong(Transaction& batch) {
   const auto begun = strong_parts_.extract(turn.key);
   if (const Object object(batch, turn.key, Object::Fields::named_reads);
       !object.expired() || (!begun && !object.has_many_counters())) {
-    batch.expire_through(batch.now_ms());
+    batch.set_expires_through(batch.now_ms());
     expire_key(batch, batch.memtable(), turn, batch.now_ms(), findings);
   } else if (auto next =
                  delete_part(batch, turn.key, begun ? std::optional(begun.mapped()) : std::nullopt,

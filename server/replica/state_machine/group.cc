@@ -99,7 +99,7 @@ std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& tran
     }
   }
   KeyUses& uses = evictions_.key_uses();
-  transaction.note_uses_in(uses.is_on() ? &uses : nullptr);
+  transaction.set_key_uses(uses.is_on() ? &uses : nullptr);
   Executed executed;
   std::size_t answer_bytes = 0;
   const std::span<const wire::Command> commands = request.commands;
@@ -135,7 +135,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
                                                            KeyGuard* guard) {
   state_.memtable.eviction().evict();  // only here: references must stay valid within a request
   Transaction transaction = begin_transaction(state_.self, unix_ms, expiry_ms);
-  transaction.belongs_to(trace);
+  transaction.set_trace(trace);
   transaction.set_guard(guard);
   auto executed = run_request(transaction, request, unix_ms);
   if (!executed || transaction.writes_nothing()) {
@@ -185,7 +185,7 @@ Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms
                            .group_starts = &observers_.group_starts(),
                            .eviction_marks = &evictions_.marks(),
                            .is_policy_volatile = is_volatile(evictions_.policy()),
-                           .is_single_node = alone_});
+                           .is_single_node = is_single_node_});
   transaction.reuse(own_entry_.ops);
   return transaction;
 }

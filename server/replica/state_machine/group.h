@@ -70,7 +70,7 @@ class Group final : private EntrySink {
     bool repeated = false;
   };
   // Runs all commands of a request. Its writes become one entry. If a command fails, nothing is
-  // written. `expiry_ms` is the time by which keys expire, `trace` as in Transaction::belongs_to.
+  // written. `expiry_ms` is the time by which keys expire, `trace` as in Transaction::set_trace.
   [[nodiscard]] std::expected<Executed, wire::Error> execute(const wire::Request& request,
                                                              std::uint64_t unix_ms,
                                                              std::int64_t expiry_ms,
@@ -127,7 +127,7 @@ class Group final : private EntrySink {
 
   // -- the data that the members know --
   // `alone`: no other node is known (see Transaction::alone).
-  void be_alone(bool alone) { alone_ = alone; }
+  void set_single_node(bool alone) { is_single_node_ = alone; }
   // Once the data has format 2, `problem` does not matter any more.
   void set_feature_rules(FeatureRules rules);
   // True if an entry or the state on disk may have data of format 2.
@@ -262,7 +262,7 @@ class Group final : private EntrySink {
   AppliedState state_;
   HybridClock clock_;
   Hlc newest_ = 0;  // latest timestamp of all applied entries
-  bool alone_ = false;
+  bool is_single_node_ = false;
   DiskFormat disk_format_;
   bool has_format_2_;
   FeatureRules feature_rules_;

@@ -12,7 +12,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   if (auto restored = restore_checkpoint(unix_ms); !restored) {
     return restored;
   }
-  state_.memtable.generations().note_stored_ops(state_.applied);
+  state_.memtable.generations().set_stored_ops(state_.applied);
   if (auto restored = conflicts_.restore(store_); !restored) {
     return restored;
   }

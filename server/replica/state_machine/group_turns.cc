@@ -12,9 +12,9 @@ class Group::RunInTurns final : public LongRun {
  public:
   RunInTurns(Group& group, Yielder& turns) : group_(group), turns_(turns) {}
 
-  void belongs_to(Transaction& transaction) {
+  void attach(Transaction& transaction) {
     transaction_ = &transaction;
-    transaction.take_turns(*this);
+    transaction.set_long_run(*this);
   }
   [[nodiscard]] std::expected<void, wire::Error> end() {
     if (refusal_) {
@@ -70,7 +70,7 @@ class Group::RunInTurns final : public LongRun {
   std::optional<Now> go_on(std::optional<Now> now) {
     if (now) {
       group_.state_.memtable.eviction().evict();
-      transaction_->be_alone(group_.alone_);
+      transaction_->set_single_node(group_.is_single_node_);
       const std::int64_t expiry_ms = mutant("time_passes_in_turns")
                                          ? group_.state_.deadline_clocks.now_ms(*now)
                                          : transaction_->now_ms();
@@ -91,7 +91,7 @@ std::expected<void, wire::Error> Group::run_cooperatively(const CommandFn& work,
   RunInTurns run(*this, turns);
   Transaction transaction =
       begin_transaction(state_.self, stamp_ms(now), state_.deadline_clocks.now_ms(now));
-  run.belongs_to(transaction);
+  run.attach(transaction);
   work(transaction);
   return run.end();
 }

@@ -28,7 +28,7 @@ class KeyspaceEvents {
     bool is_kill = false;              // a delete of the key, of all that its writer had seen
   };
   // Events until the next `take`; further events are dropped. The largest entry fits.
-  static constexpr std::size_t most = 2 * max_ops_per_entry;
+  static constexpr std::size_t max_count = 2 * max_ops_per_entry;
 
   // Keys of other shards have no events. `shard` must outlive this object.
   explicit KeyspaceEvents(const ShardState& shard) : shard_(shard) {}
@@ -53,7 +53,7 @@ class KeyspaceEvents {
 
  private:
   void add(Changed changed) {
-    if (wanted_ && changed_.size() < most && shard_.serves(changed.key)) {
+    if (wanted_ && changed_.size() < max_count && shard_.serves(changed.key)) {
       changed_.push_back(std::move(changed));
     }
   }

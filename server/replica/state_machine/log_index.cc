@@ -82,7 +82,7 @@ StoreResult<LogIndex::Found> LogIndex::read(const Origin& origin, std::uint64_t 
   // A seek takes far longer than the read of a small record, so all records share one.
   const auto snapshot = store_.snapshot();
   const auto rows = snapshot->scan(place_key(origin, after + 1), places_end(origin));
-  while (after < upto && bytes < max_bytes && found.runs.size() < most_runs) {
+  while (after < upto && bytes < max_bytes && found.runs.size() < max_runs) {
     const auto position = position_of({origin, after + 1}, *rows);
     if (!position) {
       return std::unexpected(position.error());

@@ -30,13 +30,13 @@ class LogIndex {
   void unsaved() { first_unsaved_ = saved_position_ + 1; }
 
   // Of one `read`. Each run takes a few microseconds, however small it is.
-  static constexpr std::size_t most_runs = 16'384;
+  static constexpr std::size_t max_runs = 16'384;
   struct Found {
     std::vector<Run> runs;     // consecutive; the first one contains dot after + 1
     bool below_floor = false;  // the log was truncated above these entries
   };
   // Reads the runs of `origin` that contain the dots (after, upto]. Returns as many whole runs as
-  // fit into `max_bytes`, up to `most_runs`, and at least one. The first run may begin before
+  // fit into `max_bytes`, up to `max_runs`, and at least one. The first run may begin before
   // `after`; the receiver drops duplicates.
   [[nodiscard]] StoreResult<Found> read(const Origin& origin, std::uint64_t after,
                                         std::uint64_t upto, std::size_t max_bytes) const;

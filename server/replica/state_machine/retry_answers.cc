@@ -28,8 +28,8 @@ StoreResult<std::optional<OpOutcome>> RetryAnswers::find(const OpId& id, Hours h
 }
 
 bool RetryAnswers::may_be_stored(const OpId& id, Hours hours) {
-  constexpr std::size_t most_sessions = 20'000;  // short ones come and go
-  if (std::exchange(hours_, hours) != hours || sessions_.size() > most_sessions) {
+  constexpr std::size_t max_sessions = 20'000;  // short ones come and go
+  if (std::exchange(hours_, hours) != hours || sessions_.size() > max_sessions) {
     sessions_.clear();
   }
   Session& session = sessions_[id.session];

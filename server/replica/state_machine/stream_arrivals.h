@@ -68,14 +68,14 @@ class StreamArrivals {
       stream->second.last_ids.clear();
     }
   }
-  // Those after the arrival with this number, with an ID up to `most`, in the order of arrival.
+  // Those after the arrival with this number, with an ID up to `max_id`, in the order of arrival.
   [[nodiscard]] std::vector<Arrival> since(const ObjectKey& stream, std::uint64_t number,
-                                           const StreamId& most) const {
+                                           const StreamId& max_id) const {
     std::vector<Arrival> found;
     if (const auto followed = streams_.find(stream); followed != streams_.end()) {
       const std::deque<Arrival>& arrivals = followed->second.arrivals;
       for (auto one = arrivals.rbegin(); one != arrivals.rend() && one->number > number; ++one) {
-        if (one->id <= most) {
+        if (one->id <= max_id) {
           found.push_back(*one);
         }
       }
@@ -93,13 +93,13 @@ class StreamArrivals {
   };
 
   void note(Stream& stream, const CellName& cell, const Assign& assign, std::uint64_t node) {
-    constexpr std::size_t most_each = 4096;
+    constexpr std::size_t max_per_stream = 4096;
     if (cell.kind() == CellKind::stream_state && cell.subkey().empty()) {
       stream.last_ids[node] = decode_stream_state(assign.bytes).value_or(StreamState{}).last;
     } else if (cell.kind() == CellKind::stream_entry &&
                stream_id(cell.subkey()) > stream.last_ids[node]) {
       stream.arrivals.push_back({++last_, stream_id(cell.subkey())});
-      if (stream.arrivals.size() > most_each) {
+      if (stream.arrivals.size() > max_per_stream) {
         stream.arrivals.pop_front();
       }
     }

@@ -52,8 +52,8 @@ void TrackedKeys::remember_since(std::uint64_t begin, const ObjectKey& key, Read
 }
 
 std::int64_t TrackedKeys::report_ended(std::int64_t now_ms) {
-  constexpr int most_keys = 10'000;  // of one call
-  for (int i = 0; i < most_keys && has_deadlines() && deadlines_.begin()->first <= now_ms; ++i) {
+  constexpr int max_keys = 10'000;  // of one call
+  for (int i = 0; i < max_keys && has_deadlines() && deadlines_.begin()->first <= now_ms; ++i) {
     report(keys_.find(*deadlines_.begin()->second));
   }
   return has_deadlines() ? std::max<std::int64_t>(deadlines_.begin()->first - now_ms, 1)
@@ -95,7 +95,7 @@ void TrackedKeys::wrote(const ObjectKey& key) {
     return;
   }
   has_changes_ = true;
-  if (changes_.written.size() < most_written) {
+  if (changes_.written.size() < max_written) {
     changes_.written.push_back(key);
   } else {
     wrote_everything();

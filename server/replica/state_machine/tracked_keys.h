@@ -34,11 +34,11 @@ class TrackedKeys {
       std::vector<Reader> readers;
     };
     std::vector<Read> read;          // keys that had readers
-    std::vector<ObjectKey> written;  // all keys, while `list_all` is on
+    std::vector<ObjectKey> written;  // all keys, while `set_lists_all` is on
     bool everything = false;         // every key may have changed
   };
   // The length of Changes::written; further writes count as a change of everything.
-  static constexpr std::size_t most_written = 100'000;
+  static constexpr std::size_t max_written = 100'000;
   // The memory of one key besides its name and its readers.
   static constexpr std::size_t bytes_of_key = 128;
   static constexpr std::size_t bytes_of_deadline = 64;
@@ -53,7 +53,7 @@ class TrackedKeys {
   void remember_since(std::uint64_t begin, const ObjectKey& key, Reader reader,
                       std::optional<std::int64_t> ends_ms);
   // Reports all written keys, too, whoever has read them.
-  void list_all(bool wanted) { lists_all_ = wanted; }
+  void set_lists_all(bool wanted) { lists_all_ = wanted; }
 
   // False if no write needs to be reported.
   [[nodiscard]] bool wants(const ObjectKey& key) const {

@@ -29,7 +29,7 @@ class TruncationPoints {
       return;  // nothing was written since
     }
     marks_.push_back({position, std::move(applied), time_us});
-    if (marks_.size() > most_marks) {  // truncations then take larger steps, of about equal times
+    if (marks_.size() > max_marks) {  // truncations then take larger steps, of about equal times
       const auto span = [](const auto& mark) { return mark[1].time_us - mark[-1].time_us; };
       auto densest = marks_.begin() + 1;
       for (auto mark = densest; mark + 1 != marks_.end(); ++mark) {
@@ -76,7 +76,7 @@ class TruncationPoints {
   }
 
  private:
-  static constexpr std::size_t most_marks = 256;
+  static constexpr std::size_t max_marks = 256;
   std::deque<Mark> marks_;
 };
 

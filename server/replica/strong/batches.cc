@@ -41,7 +41,7 @@ std::size_t answer_bytes(const strong::Answer& answer) {
 class BatchTurns final : public LongRun {
  public:
   BatchTurns(Transaction& transaction, Yielder& turns) : transaction_(transaction), turns_(turns) {
-    transaction.take_turns(*this);
+    transaction.set_long_run(*this);
     transaction.keep_in_one_entry();
   }
 

@@ -34,7 +34,7 @@ StrongKeys::StrongKeys(const Parts& parts)
 // ---------------------------------------------------------------- native clients
 
 void StrongKeys::forward(ClientRequest request, RunHere run_here, Now now) {
-  if (forwarder_.bytes() > config_.most_waiting()) {
+  if (forwarder_.bytes() > config_.max_waiting()) {
     pending_.refuse(request, {wire::ErrorCode::busy, "too many requests are waiting; retry later"});
     return;
   }

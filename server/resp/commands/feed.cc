@@ -117,7 +117,7 @@ class FeedPage {
                  earlier != nullptr ? earlier->changes : ChangeList::Contents()),
         values_cover_(earlier != nullptr ? earlier->values_cover : VersionVector()) {
     call.tx->set_guard(nullptr);
-    call.tx->note_uses_in(nullptr);
+    call.tx->set_key_uses(nullptr);
   }
 
   [[nodiscard]] std::expected<void, Feed::Refusal> fill(const Feed& feed, FeedCursor& cursor) {

@@ -76,7 +76,7 @@ void ClientTracking::start(Session& session, Tracking how) {
     if (now.prefixes.empty()) {
       follow(session, "");
     }
-    server_.backend().replica().tracked_keys().list_all(true);
+    server_.backend().replica().tracked_keys().set_lists_all(true);
   }
 }
 
@@ -104,7 +104,7 @@ void ClientTracking::stop(Session& session) {
     }
   }
   replica::TrackedKeys& keys = server_.backend().replica().tracked_keys();
-  keys.list_all(!prefixes_.empty());
+  keys.set_lists_all(!prefixes_.empty());
   if (--clients_ == 0) {
     keys.clear();
   }

@@ -210,7 +210,7 @@ void KeyEvents::notify_changes() {
   }
   using Changes = replica::KeyspaceEvents;
   const std::vector<Changes::Changed> changes = backend_.replica().keyspace_events().take();
-  if (changes.size() == Changes::most) {
+  if (changes.size() == Changes::max_count) {
     backend_.log_line(true,
                       "keyspace notifications were lost, because more than two million changes "
                       "came at once; their subscribers should compare the data");

@@ -71,7 +71,7 @@ bool ScriptHost::restart_cooperatively() {
   if (!call_.session.executor().may_become_long()) {
     return false;
   }
-  call_.tx->limit_steps(0);
+  call_.tx->set_max_steps(0);
   (void)call_.tx->step();
   return true;
 }
@@ -105,7 +105,7 @@ scripts::Host::Next ScriptHost::yield() {
     call_.tx->fail({StoreError::Code::would_block, ""});
     return Next::stop;
   }
-  call_.tx->be_alone(call_.tx->alone() && replica.is_alone());  // a node may have joined
+  call_.tx->set_single_node(call_.tx->alone() && replica.is_alone());  // a node may have joined
   return Next::go_on;
 }
 

@@ -106,10 +106,10 @@ void Executor::invoke_in(replica::Transaction& transaction, Call& call, Handler 
   call.tx = transaction_ = &transaction;
   transaction.begin_command();
   if (replica::KeyUses* const uses = core().key_uses()) [[unlikely]] {
-    transaction.note_uses_in(counts_as_use(call.info, session_) ? uses : nullptr);
+    transaction.set_key_uses(counts_as_use(call.info, session_) ? uses : nullptr);
   }
   if (const TracedRequest* trace = session_.request().trace()) {
-    transaction.belongs_to(trace->carried);
+    transaction.set_trace(trace->carried);
   }
   if (session_.tracking) {
     server_.client_tracking().remember(session_, call);
@@ -157,7 +157,7 @@ void Executor::run_on_data(const CommandInfo& command, Args args) {
     options.writes = false;
     options.keys = replica::Replica::Keys::any;
   }
-  progress_.may_become_long = options.most_cells.has_value();
+  progress_.may_become_long = options.max_cells.has_value();
   const auto work = [&](replica::Transaction& transaction) {
     Call call = make_call(command, args, session_.reply());
     call.may_wait = !runs_try();
@@ -173,7 +173,7 @@ void Executor::run_on_data(const CommandInfo& command, Args args) {
       start_long(command, args);
       return;
     }
-    options.most_cells.reset();
+    options.max_cells.reset();
     outcome = core().run(std::ref(work), options, session_.request().now());
   }
   if (outcome.ran == ExecStatus::would_block) {
@@ -197,9 +197,9 @@ Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) 
   ExecOptions options = demand_of(info, args);
   options.keys = keys();
   if (limits.start_long && may_stop && !is_one_entry(info)) {
-    options.most_cells = limits.long_cells;
+    options.max_cells = limits.long_cells;
   } else if (limits.start_long && is_flush(info)) {
-    options.most_cells = limits.long_flush_cells;
+    options.max_cells = limits.long_flush_cells;
   }
   if (takes_keys(info)) {
     // A script shows its next key only when it runs, so it may wait for the disk many times.

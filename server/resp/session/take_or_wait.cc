@@ -14,7 +14,7 @@ namespace {
 void take_in_turn(Call& call, const Taking& taking, replica::Object& object, std::string_view key) {
   taking.take(object, key);
   if (call.may_wait && !call.tx->must_retry() && !call.tx->alone()) {
-    call.tx->mark_as_blocking_pop();
+    call.tx->set_blocking_pop();
     call.server.waiters().took({object.key()});
   }
 }

@@ -28,7 +28,7 @@ const ObjectKey sessions{0, "sessions"};
 // A backfill with steps of ten cells, of which `backlog` are left.
 struct Backlog {
   bool run(BackfillWaits& waits) {
-    backfills.defer_for(&waits);
+    backfills.set_waits(&waits);
     const auto work = [this](BackfillStep& step) {
       backlog -= step.cells;
       return backlog <= 0;
@@ -103,10 +103,10 @@ TEST_CASE("a count of many changes of a peer takes steps, also during a checkpoi
     }
     Backfills& backfills = cold->memtable().backfills();
     BackfillWaits waits;
-    backfills.defer_for(&waits);
+    backfills.set_waits(&waits);
     cold.store().snapshot_reads = 0;
     REQUIRE_FALSE(cold->memtable().counts({0, "s"}));
-    backfills.defer_for(nullptr);
+    backfills.set_waits(nullptr);
     for (int i = 0; i < 200; ++i) {
       REQUIRE(std::exchange(cold.store().snapshot_reads, 0) < 10);
       backfills.tick();
@@ -143,12 +143,12 @@ void change_ranking_or_sessions(Transaction& tx, std::mt19937& random) {
 // The counts and indexes of both objects as text; nullopt if one of them needs a backfill.
 std::optional<std::string> derived_data(TestGroup& group, BackfillWaits* waits) {
   replica::MemTable& memtable = group->memtable();
-  memtable.backfills().defer_for(waits);
+  memtable.backfills().set_waits(waits);
   const auto fields = memtable.counts(sessions);
   const auto members = memtable.counts(ranking);
   const auto deadlines = memtable.indexes().field_deadlines.all_ended(sessions, never_expires - 1);
   const auto scores = memtable.indexes().scores.get(ranking);
-  memtable.backfills().defer_for(nullptr);
+  memtable.backfills().set_waits(nullptr);
   if (!fields || !members || !deadlines || !scores) {
     return std::nullopt;
   }

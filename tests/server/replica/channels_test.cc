@@ -172,7 +172,7 @@ TEST_CASE("many messages for a peer that reads slowly wait, then are dropped, in
   for (std::size_t i = 0; i < 200; ++i) {
     accepted += ear.offer({std::to_string(i), text, false}) ? 1 : 0;
   }
-  CHECK((accepted - 1) * text.size() <= PeerSubscription::most_waiting);
+  CHECK((accepted - 1) * text.size() <= PeerSubscription::max_waiting);
   CHECK(accepted > 80);
   std::size_t next = 0;
   std::uint64_t sent = 0;
@@ -182,11 +182,11 @@ TEST_CASE("many messages for a peer that reads slowly wait, then are dropped, in
       CHECK(message.channel == std::to_string(next++));
       bytes += wire::weight(message);
     }
-    CHECK(bytes <= PeerSubscription::most_under_way);
+    CHECK(bytes <= PeerSubscription::max_in_flight);
     sent += bytes;
     return bytes;
   };
-  CHECK(take() > PeerSubscription::most_under_way / 2);
+  CHECK(take() > PeerSubscription::max_in_flight / 2);
   CHECK(take() == 0);  // no message was acknowledged
   while (next < accepted) {
     ear.acknowledged(sent);

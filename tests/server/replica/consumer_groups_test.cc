@@ -135,7 +135,7 @@ std::uint64_t steps_of_read(TestGroup& node) {
         [&](Transaction& tx) {
           Object object(tx, shared_stream);
           const ConsumerGroup group(object, "g");
-          tx.limit_steps(steps);
+          tx.set_max_steps(steps);
           (void)group.delivered_upto();
           too_long = tx.too_long();
         },
@@ -304,7 +304,7 @@ TEST_CASE("a consumer does not pass over the pending entries of others, if memor
     });
     REQUIRE(a->memtable().indexes().pending_entries.has(shared_stream) == has_room);
     a.work([&](Transaction& tx) {
-      tx.limit_steps(has_room ? 30 : 4000);
+      tx.set_max_steps(has_room ? 30 : 4000);
       Object object(tx, shared_stream);
       const ConsumerGroup group(object, "g");
       CHECK(group.consumers().size() == 2);

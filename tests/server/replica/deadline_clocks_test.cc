@@ -42,7 +42,7 @@ TEST_CASE("clocks that agree need no offsets") {
   clocks.heard(peer, at(1, 50).unix_ms, at(1));
   clocks.agree(0);
   CHECK(clocks.offsets() == nullptr);
-  CHECK(clocks.to_tell(at(1)).empty());
+  CHECK(clocks.to_send(at(1)).empty());
 }
 
 TEST_CASE("a deadline is read on the clock of the process that wrote it") {
@@ -92,13 +92,13 @@ TEST_CASE("a later reading of a clock that seems to be behind is a slow message"
 TEST_CASE("members tell each other of clocks that only they have heard") {
   DeadlineClocks clocks = started();
   clocks.heard(peer, at(1, -60'000).unix_ms, at(1));
-  const auto message = clocks.to_tell(at(5));
+  const auto message = clocks.to_send(at(5));
   REQUIRE(message.size() == 1);
   CHECK(message.front() == wire::ProcessClock{peer, at(5, -60'000).unix_ms});
   DeadlineClocks other;
   other.recover({}, at(5));
   other.begin({3, 5, 1});
-  other.told(message, at(5));
+  other.merge_reported(message, at(5));
   CHECK(other.offsets()->ahead_ms(peer) == -60'000);
 }
 
@@ -106,11 +106,11 @@ TEST_CASE("a clock that agrees is told only while some wall clocks differ") {
   DeadlineClocks clocks = started();
   clocks.heard(peer, at(1).unix_ms, at(1));
   clocks.agree(0, 300);
-  CHECK(clocks.to_tell(at(5)).empty());
+  CHECK(clocks.to_send(at(5)).empty());
   const std::uint64_t revision = clocks.revision();
   clocks.agree(0, 60'000);
   CHECK(clocks.revision() > revision);
-  CHECK(clocks.to_tell(at(5)) == std::vector{wire::ProcessClock{peer, at(5).unix_ms}});
+  CHECK(clocks.to_send(at(5)) == std::vector{wire::ProcessClock{peer, at(5).unix_ms}});
   CHECK(clocks.offsets() == nullptr);
 }
 

@@ -19,7 +19,7 @@ namespace starling::test {
 namespace {
 
 constexpr std::size_t asked_page_bytes = 64u << 10;
-constexpr std::size_t most_page_bytes = 8u << 20;  // a line of 1 MiB and one element, with escapes
+constexpr std::size_t max_page_bytes = 8u << 20;  // a line of 1 MiB and one element, with escapes
 
 struct ExportedPages {
   std::vector<std::string> lines;
@@ -155,7 +155,7 @@ TEST_CASE("an export goes on in the middle of a collection that is larger than a
 
   const ExportedPages all = export_all(group);
   CHECK(all.pages > 6);
-  CHECK(all.largest < most_page_bytes);
+  CHECK(all.largest < max_page_bytes);
   for (const auto& [key, count] : {std::pair("set", elements), std::pair("hash", elements + 1)}) {
     CAPTURE(key);
     const auto words = words_of_key(all, key, numbered(0).size());

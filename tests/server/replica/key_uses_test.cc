@@ -50,8 +50,8 @@ TEST_CASE("a table of uses that is too small keeps the recent keys, also when it
 TEST_CASE("a member learns a frequency from a report, and the frequency of a resting key falls") {
   KeyUses reader = uses_with(4096, 1000);
   KeyUses other = uses_with(4096, 1000);
-  reader.rank_by_frequency(true);
-  other.rank_by_frequency(true);
+  reader.set_ranks_by_frequency(true);
+  other.set_ranks_by_frequency(true);
   for (int use = 0; use < 1000; ++use) {
     reader.note_use(used_key(1));
   }

@@ -80,12 +80,12 @@ TEST_CASE("what was truncated is below the floor, and so is an origin nobody kno
 
 TEST_CASE("a read of many small records seeks once, and has a bound") {
   Written written;
-  for (std::size_t i = 0; i < replica::LogIndex::most_runs; ++i) {
+  for (std::size_t i = 0; i < replica::LogIndex::max_runs; ++i) {
     written.a.run(incr("n"));
   }
   written.a.checkpoint();
   written.a.store().scans = 0;
-  CHECK(written.read(0, UINT64_MAX).runs.size() == replica::LogIndex::most_runs);
+  CHECK(written.read(0, UINT64_MAX).runs.size() == replica::LogIndex::max_runs);
   CHECK(written.a.store().scans == 1);
 }
 

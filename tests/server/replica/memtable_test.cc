@@ -449,15 +449,15 @@ TEST_CASE("a walk reads its rows once if they fit, and stays within memory if th
     for (int round = 0; round < 2; ++round) {
       a.store().scanned_rows = 0;
       std::size_t cells = 0;
-      std::size_t most_bytes = 0;
+      std::size_t max_bytes = 0;
       REQUIRE(a->memtable().for_each({0, "s"}, CellName::first_at(CellKind::set_element),
                                      CellKind::set_element, [&](const CellName&, const CellValue&) {
                                        ++cells;
-                                       most_bytes = std::max(most_bytes, a->memtable().bytes());
+                                       max_bytes = std::max(max_bytes, a->memtable().bytes());
                                        return replica::MemTable::Walk::on;
                                      }));
       CHECK(cells == 20'000);
-      CHECK(most_bytes < memory + memory / 5);
+      CHECK(max_bytes < memory + memory / 5);
     }
     CHECK((a.store().scanned_rows == 0) == (memory > 100'000));
   }

@@ -111,7 +111,7 @@ class OrderedTables {
   // Switches errors for reads of rows that are not in memory.
   void fail_reads(bool fail) {
     store_.set_far(fail);
-    memtable_.loader().wait_for_disk(!fail);
+    memtable_.loader().set_waits_for_disk(!fail);
   }
 
   void assign(const std::string& member, double score) {

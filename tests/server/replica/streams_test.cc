@@ -59,7 +59,7 @@ TEST_CASE("entries that were flushed cost later ones nothing") {
   group.checkpoint();
   group.work([&](Transaction& tx) { tx.kill_all(ScopeLevel::group, 0); });
   group.work([&](Transaction& tx) {
-    tx.limit_steps(2 * flushed);  // the first entry looks for others, and passes all that are old
+    tx.set_max_steps(2 * flushed);  // the first entry looks for others, and passes all that are old
     const std::vector<std::string_view> fields{"f", "new"};
     for (std::uint64_t ms = 1; ms <= 100; ++ms) {
       Object object(tx, a_stream);
@@ -124,7 +124,7 @@ TEST_CASE("a queue that has drained its backlog does not pass over the removed e
     group.store().scanned_rows = 0;
     for (std::uint64_t ms = 1001; ms < 1010; ++ms) {
       group.work([&](Transaction& tx) {
-        tx.limit_steps(50);
+        tx.set_max_steps(50);
         Object object(tx, a_stream);
         Stream stream(object);
         stream.add({ms, 0}, std::vector<std::string_view>{"f", "new"}, stream.state());

@@ -89,12 +89,12 @@ TEST_CASE("a key that has to leave the table is reported as changed") {
 
 TEST_CASE("all written keys are listed on request, and too many of them count as everything") {
   TrackedKeys keys;
-  keys.list_all(true);
+  keys.set_lists_all(true);
   keys.wrote(tracked_key("a"));
   keys.wrote(tracked_key("a"));
   keys.wrote(tracked_key("b"));
   CHECK(changes(keys) == Texts{"+a", "+b"});
-  for (std::size_t i = 0; i <= TrackedKeys::most_written; ++i) {
+  for (std::size_t i = 0; i <= TrackedKeys::max_written; ++i) {
     keys.wrote(tracked_key(std::to_string(i)));
   }
   CHECK(changes(keys) == Texts{"everything"});

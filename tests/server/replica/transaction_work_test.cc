@@ -140,7 +140,7 @@ TEST_CASE("each remove at an end of a stream takes few steps in a transaction") 
   for (const bool backwards : {false, true}) {
     CAPTURE(backwards);
     check_taking(add, [&](Transaction& transaction, std::size_t i) {
-      transaction.limit_steps(100);
+      transaction.set_max_steps(100);
       Object object(transaction, {0, "x"});
       replica::Stream stream(object);
       StreamId outermost;

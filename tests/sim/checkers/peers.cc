@@ -229,7 +229,7 @@ class BoundedWaiting final : public Checker {
 
   void looked(NodeHistory& node, const replica::View& view, const Config& config) override {
     checked();
-    const std::uint64_t most = config.most_waiting();
+    const std::uint64_t most = config.max_waiting();
     if (view.waiting_requests > 1 && view.waiting_bytes > most) {
       complain(node.name + " lets requests of " + std::to_string(view.waiting_bytes) +
                " bytes wait, " + std::to_string(most) + " are its bound");
