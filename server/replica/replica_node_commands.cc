@@ -57,8 +57,8 @@ wire::Result forget_members(Replicator& replicator, const wire::Command& command
 }
 
 wire::Result upgrade_disk_format(Group& group, const Replicator& replicator) {
-  if (std::string problem = replicator.features().format_4_problem(); !problem.empty()) {
-    return wire::Error{wire::ErrorCode::refused, std::move(problem)};
+  if (auto known = replicator.features().check_format_4(); !known) {
+    return wire::Error{wire::ErrorCode::refused, std::move(known.error())};
   }
   group.require_format_4();
   return wire::Ok{};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -25,8 +26,8 @@ class MemberFeatures {
   void note_key_rows(Link& link, wire::KeyRows theirs);
   // The rules for the present members. nullopt if they are as in the last call.
   [[nodiscard]] std::optional<FeatureRules> take_new_rules();
-  // Names a member that may not know disk format 4, for people. Empty if all know it.
-  [[nodiscard]] std::string format_4_problem() const;
+  // Fails if a member may not know disk format 4. The error is a text for people.
+  [[nodiscard]] std::expected<void, std::string> check_format_4() const;
   // True if `levels` has changed since the last call, and must be stored.
   [[nodiscard]] bool take_changed();
   [[nodiscard]] const FeatureLevels& levels() const { return levels_; }

@@ -37,11 +37,11 @@ std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::st
           " is a voter of strong keys; name other voters first with `kvctl strong voters`");
     }
   }
-  if (std::string problem = would_empty_half(away); !problem.empty()) {
-    return std::unexpected(std::move(problem));
+  if (auto halves = check_split_halves(away); !halves) {
+    return halves;
   }
-  if (std::string problem = minority_problem(); !problem.empty() && !force) {
-    return std::unexpected(std::move(problem));
+  if (auto majority = check_majority(); !majority && !force) {
+    return majority;
   }
   for (const wire::Member& member : away) {
     if (const std::string sign = sign_of_life(member.node); !sign.empty() && !force) {
@@ -84,7 +84,8 @@ void MemberRemoval::forget_long_away(Now now) {
   }
 }
 
-std::string MemberRemoval::would_empty_half(const std::vector<wire::Member>& away) const {
+std::expected<void, std::string> MemberRemoval::check_split_halves(
+    const std::vector<wire::Member>& away) const {
   const SplitPlan* const plan = group_.shard().plan();
   if (plan == nullptr || mutant("last_of_half_forgotten")) {
     return {};
@@ -94,8 +95,9 @@ std::string MemberRemoval::would_empty_half(const std::vector<wire::Member>& awa
   };
   for (const ShardHalf* half : {&plan->stays, &plan->moves}) {
     if (std::ranges::all_of(half->members, is_gone)) {
-      return "the split would have no member for shard " + half->claim.name +
-             "; join a new node first, and run `kvctl shard assign " + half->claim.name + "` there";
+      return std::unexpected("the split would have no member for shard " + half->claim.name +
+                             "; join a new node first, and run `kvctl shard assign " +
+                             half->claim.name + "` there");
     }
   }
   return {};
@@ -119,13 +121,13 @@ bool MemberRemoval::is_voter(std::uint64_t node) const {
   return group_.strong().is_voter(node) && !mutant("voter_forgotten");
 }
 
-// Returns a problem if this node does not see most members.
+// Fails if this node does not reach a majority of the members.
 // A node that is cut off would decide alone where the origins of the forgotten member end. The
 // other members may decide otherwise, and then the two sides refuse each other's entries for good
 // (R8.1).
 // A missing member does not count if a connected member has its name: it came back with an empty
 // disk.
-std::string MemberRemoval::minority_problem() const {
+std::expected<void, std::string> MemberRemoval::check_majority() const {
   std::set<std::string_view> seen;
   std::vector<std::string_view> missed;
   for (const wire::Member& member : members_.all()) {
@@ -138,10 +140,11 @@ std::string MemberRemoval::minority_problem() const {
   if (missed.size() < seen.size()) {
     return {};
   }
-  return "this node sees only " + std::to_string(seen.size()) + " of " +
-         std::to_string(seen.size() + missed.size()) +
-         " members: if it is partitioned, it would forget what others still have; run it on a node "
-         "that sees more of them, or with --force if they are gone for good";
+  return std::unexpected(
+      "this node sees only " + std::to_string(seen.size()) + " of " +
+      std::to_string(seen.size() + missed.size()) +
+      " members: if it is partitioned, it would forget what others still have; run it on a node "
+      "that sees more of them, or with --force if they are gone for good");
 }
 
 std::expected<std::vector<wire::Member>, std::string> MemberRemoval::unreachable_named(

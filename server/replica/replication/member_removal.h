@@ -33,16 +33,16 @@ class MemberRemoval {
   [[nodiscard]] std::expected<void, std::string> forget(const std::vector<std::string>& names,
                                                         bool force);
   void forget_long_away(Now now);
-  // A problem for people if a half of a planned split has no members besides `away`; otherwise
-  // empty.
-  [[nodiscard]] std::string would_empty_half(const std::vector<wire::Member>& away) const;
+  // Fails if a half of a planned split has no members besides `away`.
+  [[nodiscard]] std::expected<void, std::string> check_split_halves(
+      const std::vector<wire::Member>& away) const;
   // The reason to think that a member without a link to this node still runs; empty if there is
   // none.
   [[nodiscard]] std::string sign_of_life(std::uint64_t node) const;
   [[nodiscard]] bool is_voter(std::uint64_t node) const;
 
  private:
-  [[nodiscard]] std::string minority_problem() const;
+  [[nodiscard]] std::expected<void, std::string> check_majority() const;
   // The unreachable members with this name or node id.
   [[nodiscard]] std::expected<std::vector<wire::Member>, std::string> unreachable_named(
       std::string_view name) const;

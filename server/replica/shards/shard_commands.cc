@@ -75,8 +75,8 @@ ShardCommands::Done ShardCommands::found(const std::string& name, const shard::S
         "this cluster may have keys of any slot; leave out --slots, and give slots away with "
         "`kvctl shard split`");
   }
-  if (std::string problem = replicator_.features().format_4_problem(); !problem.empty()) {
-    return shard_refusal(std::move(problem));
+  if (auto known = replicator_.features().check_format_4(); !known) {
+    return shard_refusal(std::move(known.error()));
   }
   if (std::string problem = guests_.meet_problem(); state.awaits_claim() && !problem.empty()) {
     return shard_refusal(std::move(problem));
@@ -104,8 +104,8 @@ ShardCommands::Done ShardCommands::split(const SplitRequest& request, Now now) {
       (settings.sibling && is_wanted(*settings.sibling))) {
     return {};
   }
-  if (std::string problem = split_problem(request); !problem.empty()) {
-    return shard_refusal(std::move(problem));
+  if (auto allowed = check_split(request); !allowed) {
+    return shard_refusal(std::move(allowed.error()));
   }
   auto planned = plan(request, now);
   if (!planned) {
@@ -122,32 +122,36 @@ ShardCommands::Done ShardCommands::split(const SplitRequest& request, Now now) {
   return group_.write_shard(settings, now);
 }
 
-std::string ShardCommands::split_problem(const SplitRequest& request) const {
+std::expected<void, std::string> ShardCommands::check_split(const SplitRequest& request) const {
   const ShardSettings& settings = *group_.shard().settings();
   const shard::Claim& claim = settings.claim;
   if (claim.name != request.name) {
-    return "this node belongs to shard " + claim.name + "; ask a member of " + request.name;
+    return std::unexpected("this node belongs to shard " + claim.name + "; ask a member of " +
+                           request.name);
   }
   if (settings.plan || (settings.sibling && settings.swept.empty())) {
-    return "another split of " + claim.name + " is under way; see `kvctl shard status`";
+    return std::unexpected("another split of " + claim.name +
+                           " is under way; see `kvctl shard status`");
   }
   if (request.new_name == claim.name) {
-    return "the new shard needs a name of its own";
+    return std::unexpected("the new shard needs a name of its own");
   }
   if (request.slots.empty() || request.slots == claim.slots ||
       !(request.slots - claim.slots).empty()) {
-    return "shard " + claim.name + " has the slots " + claim.slots.text() +
-           "; the new shard must get some of them, but not all";
+    return std::unexpected("shard " + claim.name + " has the slots " + claim.slots.text() +
+                           "; the new shard must get some of them, but not all");
   }
   constexpr unsigned redis_databases = 16;  // the library finds the shard of a key in any database
   if (const auto db = database_with_keys(1, redis_databases);
       db && !mutant("split_with_databases")) {
-    return "database " + std::to_string(*db) +
-           " has keys, and most cluster clients can select only database 0; move or delete them";
+    return std::unexpected(
+        "database " + std::to_string(*db) +
+        " has keys, and most cluster clients can select only database 0; move or delete them");
   }
   if (claim.slots == shard::Slots::all() && !request.is_confirmed) {
-    return "from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
-           "Cluster; confirm that with --yes";
+    return std::unexpected(
+        "from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
+        "Cluster; confirm that with --yes");
   }
   return {};
 }

@@ -32,7 +32,7 @@ class ShardCommands {
     bool is_confirmed;
   };
   [[nodiscard]] Done split(const SplitRequest& request, Now now);
-  [[nodiscard]] std::string split_problem(const SplitRequest& request) const;
+  [[nodiscard]] std::expected<void, std::string> check_split(const SplitRequest& request) const;
   [[nodiscard]] std::expected<SplitPlan, wire::Error> plan(const SplitRequest& request, Now now);
   [[nodiscard]] Done assign(const std::string& name, Now now);
   [[nodiscard]] Done forget(const std::string& name);

@@ -60,8 +60,8 @@ std::string Split::collect(const SplitPlan& plan) {
       missing += (missing.empty() || one.empty() ? "" : "; ") + one;
     }
   }
-  if (missing.empty()) {
-    missing = replicator_.removal().would_empty_half({});
+  if (auto halves = replicator_.removal().check_split_halves({}); missing.empty() && !halves) {
+    missing = std::move(halves.error());
   }
   if (missing.empty() && !mutant("split_skips_seals")) {
     missing = replicator_.sealer().missing_seals();
