@@ -136,7 +136,7 @@ class Replica {
   ~Replica();
 
   void change(const RunningSettings& settings);
-  // Lets native requests have commands of Redis. Without this call they are refused.
+  // Allows Redis commands in native requests. Without this call they are refused.
   void serve_redis(RedisCommands& commands);
   void step(Input input, Now now);
   [[nodiscard]] Effects end_tick(Now now);
@@ -163,9 +163,9 @@ class Replica {
     std::optional<std::size_t> max_cells = {};
     // True if the command can run again: it is stopped where it would wait for the disk.
     bool stops_at_disk = false;
-    // The node itself reads data of its own, also while it serves no clients.
+    // True for a read by the node itself, which also runs while the node serves no clients.
     bool is_internal = false;
-    // A write that adds hardly anything, such as DEL. It may use a part of the free-space reserve.
+    // True for a write that adds little, such as DEL. It may use a part of the free-space reserve.
     bool frees = false;
     // Set if the command can run again: it is stopped where it would build much of an index.
     BackfillWaits* backfills = nullptr;
@@ -195,7 +195,8 @@ class Replica {
   // keys that it reads and writes. If it is refused, a part of its writes may remain.
   [[nodiscard]] Outcome run_cooperatively(const CommandFn& work, const ExecOptions& demand, Now now,
                                           Yielder& turns);
-  // A command that pauses and may write holds the result from before its first turn until its end.
+  // Marks a write as open while the guard lives. A command that pauses and may write holds one from
+  // before its first turn until its end.
   [[nodiscard]] std::unique_ptr<OpenWrites::Guard> open_write(Now now);
   // True if a state transfer waits for the end of all long commands: begin no other.
   [[nodiscard]] bool wants_no_turns() const;
@@ -236,8 +237,8 @@ class Replica {
   [[nodiscard]] std::uint32_t feature_level(std::uint64_t node) const;
   [[nodiscard]] std::uint64_t round_trip_us() const;  // see Replicator
   [[nodiscard]] bool is_alone() const;                // as Transaction::alone
-  // Unix ms: entries that this node has not seen yet were written then or later, on all nodes. 0 if
-  // a member was never heard.
+  // A lower bound, in Unix ms, of the timestamps of all entries that this node has not seen yet. 0
+  // if a member was never heard.
   [[nodiscard]] std::uint64_t horizon_ms(Now now);
   [[nodiscard]] std::string node_name(std::uint64_t node);
   [[nodiscard]] std::uint64_t node() const;
@@ -251,11 +252,11 @@ class Replica {
   void request_sync();
   // The number of other members that have applied everything in `upto`.
   [[nodiscard]] std::size_t members_with(const VersionVector& upto) const;
-  // Writes what has changed to the state, as soon as possible.
+  // Begins a checkpoint as soon as possible.
   void request_checkpoint();
   // True if this node has everything in `upto` on its disk.
   [[nodiscard]] bool has_synced(const VersionVector& upto) const;
-  // The number of other members that have it on their disks.
+  // The number of other members that have everything in `upto` on their disks.
   [[nodiscard]] std::size_t members_synced(const VersionVector& upto) const;
   // The time against which deadlines are compared (R4.4).
   [[nodiscard]] std::int64_t expiry_ms(Now now) const;

@@ -24,7 +24,7 @@ struct RunningSettings {
   std::uint64_t log_budget_bytes = UINT64_MAX;
   // A member that is away for longer is forgotten (--away-limit). 0: never.
   std::chrono::seconds away_limit{0};
-  // A node that lacks writes of a member delays the deletion of expired keys for so long (R4.4).
+  // The maximum delay of the deletion of expired keys while writes of a member are missing (R4.4).
   std::chrono::seconds expiry_wait{300};
   std::chrono::seconds feed_retention{0};  // of the log, within its budget (R13.5)
   DataBound data_bound{};
@@ -70,15 +70,16 @@ struct Config : RunningSettings {
   bool allow_faults = false;
   // The source of the node id of a new directory, and of the nonce and the jitter of each start.
   std::uint64_t random_seed = 0;
-  // A checkpoint begins when so many bytes are dirty, or so long after the first change (R5.2).
+  // A checkpoint begins when the dirty data reaches this size or this age (R5.2).
   std::uint64_t checkpoint_bytes = 64u << 20;
   std::chrono::milliseconds checkpoint_age{60'000};
-  // One also begins when a start would have to replay so much of the log.
+  // A checkpoint also begins when a start would have to replay this many bytes of the log.
   std::uint64_t replay_bytes = 256u << 20;
   std::chrono::milliseconds heartbeat_interval{100};
   std::chrono::milliseconds peer_timeout{5'000};
 
-  // A checkpoint or state transfer sorts so many bytes of rows in memory, and more on the disk.
+  // The bytes of rows that a checkpoint or state transfer sorts in memory. The rest goes to the
+  // disk.
   [[nodiscard]] std::size_t sort_bytes() const {
     return std::min(checkpoint_bytes, memory_bytes / 8);
   }

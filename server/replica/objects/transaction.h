@@ -47,13 +47,13 @@ class LongRun : public Yielder {
   std::vector<ObjectKey> written;
 };
 
-// How this node writes the data of format 2, which older members do not know (decision 0047).
+// The limits on the writes of this node while a member runs an older version (decision 0047).
 struct FeatureRules {
-  StreamTag tag = 1;              // of the stream IDs that it makes beside other members
-  std::string problem;            // why it may not write such data, for people; empty if it may
+  StreamTag tag = 1;              // keeps its stream IDs apart from those of other members
+  std::string problem;            // why it may not write format 2, for people; empty if it may
   bool allows_format_4 = true;    // the cluster has that format, and every member knows it
   std::string level_6_problem{};  // like `problem`, for the types of feature level 6
-  std::string level_7_problem{};  // and for several values of a register in one write
+  std::string level_7_problem{};  // like `problem`, for several values in one register
 };
 
 // The state of the group on which a transaction depends, besides the memtable. All pointers must
@@ -107,7 +107,7 @@ class Transaction {
   // is no room, the transaction fails, and the result is false. A long command that has written a
   // part is never refused.
   bool charge(std::size_t bytes);
-  // The copy is freed before the end of the command.
+  // Undoes `charge` for a copy that is freed before the end of the command.
   void uncharge(std::size_t bytes);
 
   // -- long commands --
@@ -125,7 +125,8 @@ class Transaction {
   [[nodiscard]] bool is_long() const { return request_.long_run != nullptr; }
   // Like `step`, but a long command first writes its ops so far, so that it can pause.
   bool end_part();
-  // For a command that may still be refused after its first write: even a long one has no parts.
+  // Writes the command as one entry, even if it is long. A command needs this if it may still be
+  // refused after its first write.
   void keep_in_one_entry() { request_.has_parts = false; }
   // The same for the ops so far and those of `write`. Later ops may go into further parts.
   void keep_in_one_entry(const std::function<void()>& write);
@@ -176,7 +177,7 @@ class Transaction {
   [[nodiscard]] const Origin& origin() const { return origin_; }  // the writer
 
   // -- key eviction --
-  // Null: the keys of the command do not count as used. `uses` must be on.
+  // Reports the keys that the command uses to `uses`, which must be on. Null: reports nothing.
   void set_key_uses(KeyUses* uses) { uses_ = uses; }
   void note_use(const ObjectKey& key) {
     if (uses_ != nullptr) [[unlikely]] {
@@ -192,7 +193,7 @@ class Transaction {
   [[nodiscard]] bool may_race_volatile_eviction() const {
     return context_.is_policy_volatile && !alone();
   }
-  // The kills and deadlines of the entry are evictions, and one more has this size.
+  // Adds the size of an evicted key. This marks the kills and deadlines of the entry as evictions.
   void count_evicted(std::uint64_t bytes) { evicted_bytes_ += bytes; }
   [[nodiscard]] std::uint64_t evicted_bytes() const { return evicted_bytes_; }
 
@@ -308,10 +309,10 @@ class Transaction {
   [[nodiscard]] bool has_changed(const ObjectKey& object) {
     return has_touched(object) || emptied(object.db);
   }
-  // No cell of this kind lies behind this one, which may have been removed. Empty: there is
-  // none. For streams.
+  // An upper bound of the names of the cells of this kind in a stream. That cell may have been
+  // removed. Empty: there is no such cell.
   [[nodiscard]] std::string last_name(const ObjectKey& object, CellKind kind);
-  // No cell of this kind lies before this one. For streams that this entry has changed.
+  // A lower bound of those names, for a stream that this entry has changed.
   [[nodiscard]] std::string first_name(const ObjectKey& object, CellKind kind);
   // True if this entry has killed the whole database. Then only `touched` keys can exist.
   [[nodiscard]] bool emptied(std::uint8_t db) const { return overlay_.emptied(db); }
@@ -326,7 +327,7 @@ class Transaction {
   [[nodiscard]] bool empty() const { return ops_.empty() && hidden_.empty(); }
   [[nodiscard]] bool writes_nothing() const { return ops_.empty(); }
 
-  // -- fields of hashes that have ended (transaction_hidden.cc) --
+  // -- expired fields of hashes (transaction_hidden.cc) --
   // The removes and resets of `work` hold for this transaction alone. Another node may have renewed
   // the fields, so expiry decides when they go. Such a change becomes an op only before a write
   // that would mix with the hidden data.
@@ -369,7 +370,7 @@ class Transaction {
     take_ops(ops);
     return ops;
   }
-  // Before the first op: takes over the memory of an empty list of ops.
+  // Takes over the memory of an empty list of ops. Call it before the first op.
   void reuse(std::vector<Op>& empty) { ops_.swap(empty); }
 
  private:

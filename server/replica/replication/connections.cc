@@ -205,7 +205,7 @@ LinkTable::Iterator Connections::remove_link(LinkTable::Iterator it) {
   return next;
 }
 
-// Says why the link counts as dead, or returns an empty string. If a peer acknowledges nothing
+// Returns why the link has timed out; empty if it has not. If a peer acknowledges nothing
 // while more entries wait for credit, the bytes in flight are lost. A new connection then starts
 // from the V of the peer. Each MiB in flight adds a second to the timeout, because large entries
 // take time.

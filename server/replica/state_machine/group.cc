@@ -270,7 +270,7 @@ void Group::seal(Seal ended, std::uint64_t unix_ms) {
   append_own_entry(clock_.tick(unix_ms));
 }
 
-// Answers a retry: writes get their stored results, and reads run again.
+// Writes get their stored results, and reads run again.
 std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& request,
                                                           const OpOutcome& outcome,
                                                           const Transaction& transaction) {

@@ -125,21 +125,21 @@ class Group final : private EntrySink {
   }
   std::uint64_t admit_held(std::uint64_t unix_ms) { return admission_.admit_held(*this, unix_ms); }
 
-  // -- the data that the members know --
-  // `alone`: no other node is known (see Transaction::alone).
+  // -- the members, and the data formats that they know --
+  // True if no other node is known (see Transaction::alone).
   void set_single_node(bool alone) { is_single_node_ = alone; }
-  // Once the data has format 2, `problem` does not matter any more.
+  // FeatureRules::problem is ignored once the data has format 2.
   void set_feature_rules(FeatureRules rules);
   // True if an entry or the state on disk may have data of format 2.
   [[nodiscard]] bool has_format_2() const { return has_format_2_; }
-  // The cluster has data of format 2, so all of its members know the format.
+  // Records that the cluster has data of format 2, so that all of its members know the format.
   void note_format_2() {
     has_format_2_ = true;
     feature_rules_.problem.clear();
   }
   [[nodiscard]] DiskFormat& disk_format() { return disk_format_; }
   [[nodiscard]] const DiskFormat& disk_format() const { return disk_format_; }
-  // Moves the whole cluster to format 4, this node before its next record.
+  // Moves the whole cluster to format 4. This node changes its format before its next record.
   void require_format_4() { disk_format_.require_key_rows(); }
 
   // -- traces --
@@ -160,7 +160,7 @@ class Group final : private EntrySink {
   [[nodiscard]] bool has_room(std::size_t bytes) const {
     return store_.has_room(log_.record().bytes() + bytes);
   }
-  // The same for the write of a client, and for one that frees room.
+  // Like `has_room`, with the reserves for a client's write that adds data, and for a delete.
   [[nodiscard]] bool has_room_to_grow(std::size_t bytes) const {
     return store_.has_room_to_grow(log_.record().bytes() + bytes);
   }
@@ -253,6 +253,7 @@ class Group final : private EntrySink {
   void append_own_entry(Hlc hlc);
   // Keeps the timestamp of the entry, and its results for a retry.
   void remember(const Entry& entry);
+  // Answers the retry of a request that was applied before.
   [[nodiscard]] std::expected<Executed, wire::Error> repeat(const wire::Request& request,
                                                             const OpOutcome& outcome,
                                                             const Transaction& transaction);
