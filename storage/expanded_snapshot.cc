@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "storage/key_row.h"
 
 namespace starling {
@@ -94,12 +95,9 @@ class ExpandedRows final : public RowIterator {
   [[nodiscard]] bool is_below(std::string_view target) const { return valid() && key() < target; }
 
   StoreResult<void> enter(std::string_view prefix, std::string_view value) {
-    const auto row = decode_or_note(prefix, value, damage_);
-    if (!row) {
-      return std::unexpected(row.error());
-    }
+    const auto row = TRY(decode_or_note(prefix, value, damage_));
     row_ = value;
-    cells_ = KeyRowCells(row->cells);
+    cells_ = KeyRowCells(row.cells);
     prefix_size_ = prefix.size();
     key_.assign(prefix).append(cells_.name());
     return {};
@@ -148,19 +146,13 @@ class ExpandedSnapshot final : public Snapshot {
 
   StoreResult<std::optional<std::string>> get(std::string_view key) const override {
     const auto prefix = object_around(key);
-    auto value = read_key_row(prefix, key);
+    auto value = TRY(read_key_row(prefix, key));
     if (!value) {
-      return value;
-    }
-    if (!*value) {
       return stored_->get(key);
     }
-    const auto row = decode_or_note(*prefix, **value, damage_);
-    if (!row) {
-      return std::unexpected(row.error());
-    }
+    const auto row = TRY(decode_or_note(*prefix, *value, damage_));
     const std::string_view name = key.substr(prefix->size());
-    KeyRowCells cells(row->cells);
+    KeyRowCells cells(row.cells);
     cells.seek(name);
     return cells.name() == name ? std::optional<std::string>(cells.stored()) : std::nullopt;
   }
@@ -184,21 +176,16 @@ class ExpandedSnapshot final : public Snapshot {
   StoreResult<std::vector<std::string>> last_keys(std::string_view from, std::string_view to,
                                                   std::size_t count) const override {
     const auto prefix = within_one_object(from, to) ? object_prefix_of(from) : std::nullopt;
-    auto value = read_key_row(prefix, object_around(to) ? to : from);
+    auto value = TRY(read_key_row(prefix, object_around(to) ? to : from));
     if (!value) {
-      return std::unexpected(value.error());
-    }
-    if (!*value) {
       return stored_->last_keys(from, to, count);
     }
     ExpandedRows rows(nullptr, to, damage_);
     std::vector<std::string> keys;
-    for (rows.begin_in(*prefix, std::move(**value), from); rows.valid(); rows.next()) {
+    for (rows.begin_in(*prefix, std::move(*value), from); rows.valid(); rows.next()) {
       keys.emplace_back(rows.key());
     }
-    if (const auto status = rows.status(); !status) {
-      return std::unexpected(status.error());
-    }
+    TRY(rows.status());
     std::ranges::reverse(keys);
     keys.resize(std::min(count, keys.size()));
     return keys;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -174,11 +175,8 @@ StoreResult<std::uint64_t> Feed::first_record(const VersionVector& position) con
   std::uint64_t first = group_.log_position() + 1;
   for (const auto& [origin, n] : written.components()) {
     if (group_.applied().covers({origin, n}) && !position.covers({origin, n})) {
-      const auto found = group_.log().find({origin, position.at(origin) + 1});
-      if (!found) {
-        return std::unexpected(found.error());
-      }
-      first = std::min(first, found->value_or(first));
+      const auto found = TRY(group_.log().find({origin, position.at(origin) + 1}));
+      first = std::min(first, found.value_or(first));
     }
   }
   return first;
@@ -188,11 +186,8 @@ StoreResult<std::optional<Record>> Feed::record_at(std::uint64_t position) const
   if (position > group_.log_position()) {
     return group_.open_record();
   }
-  const auto bytes = store_.read_record(position);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  return *bytes ? Record::decode(**bytes) : std::nullopt;
+  const auto bytes = TRY(store_.read_record(position));
+  return bytes ? Record::decode(*bytes) : std::nullopt;
 }
 
 std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope& scope,
@@ -219,11 +214,8 @@ std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope&
       return std::unexpected(feed_gap());
     }
     for (const Run& run : (*record)->runs()) {
-      const auto goes_on = read_feed_run(run, cursor.position, scope, visit);
+      const auto goes_on = TRY(read_feed_run(run, cursor.position, scope, visit));
       if (!goes_on) {
-        return std::unexpected(goes_on.error());
-      }
-      if (!*goes_on) {
         cursor.position = mutant("feed_jumps_to_v") ? cursor.seen : cursor.position;
         return {};
       }

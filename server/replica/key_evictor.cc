@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/splitmix.h"
 
@@ -238,15 +239,12 @@ StoreResult<void> KeyEvictor::choose_victims() {
   for (std::size_t i = 0; i < count && excess > 0; ++i) {
     MeasuredKey& key = *ranked[i].second;
     if (key.bytes == 0) {  // of `volatile_keys_`
-      auto found = survey_.find(bound_.policy, key.hash);
+      auto found = TRY(survey_.find(bound_.policy, key.hash));
       if (!found) {
-        return std::unexpected(found.error());
-      }
-      if (!*found) {
         volatile_keys_.erase(key.hash);
         continue;
       }
-      key = std::move(**found);
+      key = std::move(*found);
     }
     excess -= key.bytes;
     victims_.push_back(std::move(key));

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -68,9 +69,7 @@ StoreResult<void> begin_origin(Store& store, const Config& config,
   }
   std::string bytes;
   put_origin(bytes, self);
-  if (auto put = store.put_fact(fact_origin, bytes); !put) {
-    return put;
-  }
+  TRY(store.put_fact(fact_origin, bytes));
   group.begin(self, now.unix_ms);
   group.deadline_clocks().begin(self);
   return {};
@@ -114,11 +113,8 @@ StoreResult<StoredFacts> read_facts(const Store& store) {
                                     {fact_damage, &facts.damage},
                                     {fact_shard, &facts.shard},
                                     {fact_predecessors, &facts.predecessors}}) {
-    auto stored = store.get_fact(name);
-    if (!stored) {
-      return std::unexpected(stored.error());
-    }
-    *value = std::move(*stored);
+    auto stored = TRY(store.get_fact(name));
+    *value = std::move(stored);
   }
   return facts;
 }
@@ -138,9 +134,7 @@ StoreResult<std::uint64_t> node_id(Store& store, const Config& config, const Sto
   const std::uint64_t node = splitmix64(config.random_seed) | 1;
   std::string bytes;
   put_be(bytes, node);
-  if (auto put = store.put_fact(fact_node, bytes); !put) {
-    return std::unexpected(put.error());
-  }
+  TRY(store.put_fact(fact_node, bytes));
   return node;
 }
 
@@ -157,9 +151,7 @@ StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFac
   }
   std::string bytes;
   put_version_vector(bytes, VersionVector());
-  if (auto put = store.put_fact(fact_joined, bytes); !put) {
-    return std::unexpected(put.error());
-  }
+  TRY(store.put_fact(fact_joined, bytes));
   return true;
 }
 
@@ -187,65 +179,42 @@ Replicator::Known known_in(const StoredFacts& facts) {
 }  // namespace
 
 StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now now) {
-  auto facts = read_facts(store);
-  if (!facts) {
-    return std::unexpected(facts.error());
-  }
-  if (facts->cluster && *facts->cluster != config.cluster) {
-    return std::unexpected(of_other_cluster(*facts->cluster, config));
+  auto facts = TRY(read_facts(store));
+  if (facts.cluster && *facts.cluster != config.cluster) {
+    return std::unexpected(of_other_cluster(*facts.cluster, config));
   }
   if (DiskFormat(store).of_data() >= strong_format && !strong::has_raft) {
     return std::unexpected(StoreError{StoreError::Code::refused, strong::lacks_raft});
   }
-  const bool is_new = !facts->cluster && !config.creates_format_1;
-  if (auto stored =
-          is_new ? DiskFormat::create(store, config.join.empty()) : DiskFormat::recover(store);
-      !stored) {
-    return std::unexpected(stored.error());
+  const bool is_new = !facts.cluster && !config.creates_format_1;
+  TRY(is_new ? DiskFormat::create(store, config.join.empty()) : DiskFormat::recover(store));
+  if (!facts.cluster && !config.shard.empty()) {
+    facts.shard = ShardState::fact_without_claim();
+    TRY(store.put_fact(fact_shard, *facts.shard));
   }
-  if (!facts->cluster && !config.shard.empty()) {
-    facts->shard = ShardState::fact_without_claim();
-    if (auto put = store.put_fact(fact_shard, *facts->shard); !put) {
-      return std::unexpected(put.error());
-    }
-  }
-  const bool damaged = facts->damage && !facts->damage->empty();
+  const bool damaged = facts.damage && !facts.damage->empty();
   if (damaged) {
-    store.known_damage().note({}, *facts->damage);
+    store.known_damage().note({}, *facts.damage);
   }
-  const auto node = node_id(store, config, *facts);
-  if (!node) {
-    return std::unexpected(node.error());
-  }
+  const auto node = TRY(node_id(store, config, facts));
   RecoveredNode found{
-      .node = *node,
+      .node = node,
       .group = make_group(store, config),
-      .known = known_in(*facts),
-      .ends = SealedOrigins::decode(facts->ends.value_or("")).value_or(SealedOrigins()),
+      .known = known_in(facts),
+      .ends = SealedOrigins::decode(facts.ends.value_or("")).value_or(SealedOrigins()),
       .damaged = damaged};
   Group& group = *found.group;
-  group.shard().recover(*node, facts->shard.value_or(""));
-  group.deadline_clocks().recover(facts->clocks.value_or(""), now);
-  if (auto recovered = group.recover(now.unix_ms); !recovered) {
-    return std::unexpected(recovered.error());
-  }
-  if (auto checked = check_internal_keys(group); !checked) {
-    return std::unexpected(checked.error());
-  }
-  if (auto begun = begin_origin(store, config, found.known.previous, *node, group, now); !begun) {
-    return std::unexpected(begun.error());
-  }
-  const auto joined = has_joined(store, config, *facts, group.applied());
-  if (!joined) {
-    return std::unexpected(joined.error());
-  }
-  found.known.joined = *joined || mutant("join_unready");
-  found.known.join_is_used = has_used_join(*facts, config);
+  group.shard().recover(node, facts.shard.value_or(""));
+  group.deadline_clocks().recover(facts.clocks.value_or(""), now);
+  TRY(group.recover(now.unix_ms));
+  TRY(check_internal_keys(group));
+  TRY(begin_origin(store, config, found.known.previous, node, group, now));
+  const auto joined = TRY(has_joined(store, config, facts, group.applied()));
+  found.known.joined = joined || mutant("join_unready");
+  found.known.join_is_used = has_used_join(facts, config);
   // The name of the cluster comes last: a start that ends before it counts as the first one again.
-  if (!facts->cluster) {
-    if (auto put = store.put_fact(fact_cluster, config.cluster); !put) {
-      return std::unexpected(put.error());
-    }
+  if (!facts.cluster) {
+    TRY(store.put_fact(fact_cluster, config.cluster));
   }
   return found;
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
@@ -396,12 +397,9 @@ Replica::~Replica() = default;
 
 std::expected<std::unique_ptr<Replica>, StoreError> Replica::open(Store& store, Config config,
                                                                   Now now) {
-  auto recovered = recover_node(store, config, now);
-  if (!recovered) {
-    return std::unexpected(recovered.error());
-  }
+  auto recovered = TRY(recover_node(store, config, now));
   return std::unique_ptr<Replica>(
-      new Replica(std::make_unique<Impl>(store, std::move(config), std::move(*recovered), now)));
+      new Replica(std::make_unique<Impl>(store, std::move(config), std::move(recovered), now)));
 }
 
 void Replica::serve_redis(RedisCommands& commands) { impl_->group().serve_redis(commands); }

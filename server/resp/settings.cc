@@ -6,6 +6,7 @@
 #include <limits>
 #include <optional>
 
+#include "common/try.h"
 #include "crdt/string.h"
 #include "server/resp/call.h"
 #include "server/resp/redis_parameters.h"
@@ -222,9 +223,7 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
     const auto found = std::ranges::find(all, name, [](const auto& one) { return one.first; });
     const bool is_of_node = belongs_to_node(name);
     if (!is_of_node) {
-      if (auto good = check(name, value, found->second); !good) {
-        return good;
-      }
+      TRY(check(name, value, found->second));
     }
     if (const NumberSetting* const number = find_number_setting(name)) {
       of_node.emplace_back(number->name, value);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/try.h"
 #include "wire/text/editor_text.h"
 
 namespace starling::resp {
@@ -72,8 +73,8 @@ std::expected<UserMap, std::string> users_in_lines(
 std::expected<UserMap, std::string> parse_users_file(std::string_view text,
                                                      const DigestOfPassword& digest_of,
                                                      const KeysOfUser& keys_of) {
-  const auto lines = lines_of_users(without_utf8_mark(text));
-  return lines ? users_in_lines(*lines, digest_of, keys_of) : std::unexpected(lines.error());
+  const auto lines = TRY(lines_of_users(without_utf8_mark(text)));
+  return users_in_lines(lines, digest_of, keys_of);
 }
 
 }  // namespace starling::resp

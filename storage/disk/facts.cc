@@ -4,6 +4,7 @@
 
 #include <xxhash.h>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/small_file.h"
@@ -48,11 +49,8 @@ std::optional<FactMap> decode_facts(std::string_view bytes) {
 StoreResult<Facts> Facts::open(const std::filesystem::path& path) {
   std::error_code missing;
   const auto size = std::filesystem::file_size(path, missing);
-  const auto bytes = missing ? StoreResult<std::string>() : read_small_file(path, size);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  auto facts = decode_facts(*bytes);
+  const auto bytes = TRY(missing ? StoreResult<std::string>() : read_small_file(path, size));
+  auto facts = decode_facts(bytes);
   if (!facts) {
     return std::unexpected(
         corrupted("the metadata of the node, in " + path.string() + ", does not decode"));
@@ -63,9 +61,7 @@ StoreResult<Facts> Facts::open(const std::filesystem::path& path) {
 StoreResult<void> Facts::put(std::string_view name, std::string_view value) {
   FactMap next = facts_;
   next.insert_or_assign(std::string(name), std::string(value));
-  if (auto written = write_small_file(path_, encode_facts(next)); !written) {
-    return written;
-  }
+  TRY(write_small_file(path_, encode_facts(next)));
   facts_ = std::move(next);
   return {};
 }

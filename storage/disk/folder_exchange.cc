@@ -5,6 +5,7 @@
 #include <system_error>
 #include <unistd.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/small_file.h"
 
@@ -40,9 +41,7 @@ StoreResult<void> recover_folder_exchange(const fs::path& own) {
   if (::access(own.c_str(), F_OK) != 0) {
     return rename_durably(replaced, own);
   }
-  if (auto committed = sync_directory(own.parent_path()); !committed) {
-    return committed;
-  }
+  TRY(sync_directory(own.parent_path()));
   std::error_code error;
   fs::remove_all(replaced, error);
   if (error) {

@@ -5,6 +5,8 @@
 #include <cstring>
 #include <utility>
 
+#include "common/try.h"
+
 namespace starling {
 namespace {
 
@@ -29,9 +31,7 @@ StoreResult<void> PageWriter::put(std::string_view bytes) {
     bytes.remove_prefix(size);
     used_ += size;
     if (used_ == buffer_size) {
-      if (auto written = write_part(*file_, path_, begin_, {buffer_.get(), used_}); !written) {
-        return written;
-      }
+      TRY(write_part(*file_, path_, begin_, {buffer_.get(), used_}));
       begin_ += used_;
       used_ = 0;
     }
@@ -42,9 +42,7 @@ StoreResult<void> PageWriter::put(std::string_view bytes) {
 StoreResult<void> PageWriter::flush(std::uint64_t syncs) {
   const std::size_t size = whole_pages(used_);
   std::memset(buffer_.get() + used_, 0, size - used_);
-  if (auto written = write_part(*file_, path_, begin_, {buffer_.get(), size}); !written) {
-    return written;
-  }
+  TRY(write_part(*file_, path_, begin_, {buffer_.get(), size}));
   const std::uint64_t end = begin_ + size;
   const std::size_t full = used_ / page_size * page_size;
   std::memmove(buffer_.get(), buffer_.get() + full, used_ - full);
@@ -62,10 +60,7 @@ StoreResult<void> PageWriter::flush(std::uint64_t syncs) {
   static constexpr std::array<char, page_size> zeros{};
   for (const std::uint64_t enough = std::min(size_, end + ahead); written_end_ < enough;
        written_end_ += zeros.size()) {
-    if (auto written = write_part(*file_, path_, written_end_, {zeros.data(), zeros.size()});
-        !written) {
-      return written;
-    }
+    TRY(write_part(*file_, path_, written_end_, {zeros.data(), zeros.size()}));
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <xxhash.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 
 namespace starling {
@@ -40,11 +41,8 @@ StoreResult<PositionFile> PositionFile::open(const std::filesystem::path& path) 
   if (!file.is_open()) {
     return std::unexpected(error_from_errno("opening", path));
   }
-  auto bytes = read_small_file(path);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  return PositionFile(path, std::move(file), decode_position(*bytes));
+  auto bytes = TRY(read_small_file(path));
+  return PositionFile(path, std::move(file), decode_position(bytes));
 }
 
 StoreResult<void> PositionFile::write(std::uint64_t position) {

@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/position_file.h"
@@ -62,9 +63,7 @@ StoreResult<void> SegmentLog::append(std::uint64_t position, std::string_view re
   }
   const std::uint64_t size = stored_size(record.size());
   if (!writer_ || writer_->end() + size > writer_->size()) {
-    if (auto begun = begin_segment(position, size); !begun) {
-      return begun;
-    }
+    TRY(begin_segment(position, size));
   }
   Segment& segment = segments_.back();
   const std::uint64_t offset = writer_->end();
@@ -105,18 +104,15 @@ bool SegmentLog::wants_space(std::size_t record_bytes) const {
 }
 
 StoreResult<void> SegmentLog::begin_segment(std::uint64_t first, std::uint64_t bytes) {
-  auto writer = take_file(segment_head_size + bytes);
-  if (!writer) {
-    return std::unexpected(writer.error());
-  }
+  auto writer = TRY(take_file(segment_head_size + bytes));
   const SegmentHead head{first, random_salt()};
-  if (auto put = writer->put(encode_segment_head(head)); !put) {  // flushed with the first record
+  if (auto put = writer.put(encode_segment_head(head)); !put) {  // flushed with the first record
     return put;
   }
-  unsynced_.push_back(writer->file());
-  segments_.push_back({writer->path(), head, segment_head_size, bytes_, {}});
+  unsynced_.push_back(writer.file());
+  segments_.push_back({writer.path(), head, segment_head_size, bytes_, {}});
   bytes_ += segment_head_size;
-  writer_ = std::move(*writer);
+  writer_ = std::move(writer);
   return {};
 }
 
@@ -131,12 +127,9 @@ StoreResult<PageWriter> SegmentLog::take_file(std::uint64_t bytes) {
   }
   const fs::path path = std::move(spares_.back());
   spares_.pop_back();
-  auto file = open_file(path, O_RDWR);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
+  auto file = TRY(open_file(path, O_RDWR));
   hit(options_.failpoint, "segment used again");
-  return PageWriter(std::make_shared<const FileDescriptor>(std::move(*file)), path,
+  return PageWriter(std::make_shared<const FileDescriptor>(std::move(file)), path,
                     options_.segment_bytes, /*written=*/true);
 }
 
@@ -157,18 +150,15 @@ void SegmentLog::prepare_file() {
 
 StoreResult<PageWriter> SegmentLog::make_file(std::uint64_t bytes) {
   const fs::path path = path_ / fmt::format("{:08}{}", next_number_++, segment_extension);
-  auto file = open_file(path, O_RDWR | O_CREAT | O_EXCL);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
+  auto file = TRY(open_file(path, O_RDWR | O_CREAT | O_EXCL));
   const std::uint64_t size = whole_pages(bytes);
-  if (::fallocate(file->get(), 0, 0, static_cast<off_t>(size)) != 0 && errno != EOPNOTSUPP) {
+  if (::fallocate(file.get(), 0, 0, static_cast<off_t>(size)) != 0 && errno != EOPNOTSUPP) {
     auto error = error_from_errno("making room for", path);
     ::unlink(path.c_str());
     return std::unexpected(std::move(error));
   }
   hit(options_.failpoint, "segment made");
-  return PageWriter(std::make_shared<const FileDescriptor>(std::move(*file)), path, size,
+  return PageWriter(std::make_shared<const FileDescriptor>(std::move(file)), path, size,
                     /*written=*/false);
 }
 
@@ -215,15 +205,11 @@ StoreResult<void> SegmentLog::truncate(std::uint64_t first_kept) {
   if (first_kept <= first_) {
     return {};
   }
-  if (auto stored = store_floor(first_kept); !stored) {
-    return stored;
-  }
+  TRY(store_floor(first_kept));
   first_ = first_kept;
   hit(options_.failpoint, "truncate floor stored");
   for (const Segment& dead : take_dead()) {
-    if (auto retired = retire(dead.path); !retired) {
-      return retired;
-    }
+    TRY(retire(dead.path));
     hit(options_.failpoint, "truncate segment retired");
   }
   return {};

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/segment_log.h"
@@ -52,11 +53,8 @@ StoreResult<std::string> SegmentLog::find_record(Segment& segment, std::uint64_t
   const bool goes_on = reading_.first == segment.head.first && reading_.next.position == position;
   Mark at = goes_on ? reading_.next : segment.mark_before(position);
   for (;; ++at.position) {
-    const auto start = look(segment, at.offset, record_head_size);
-    if (!start) {
-      return std::unexpected(start.error());
-    }
-    const auto head = decode_record_head(*start, segment.head);
+    const auto start = TRY(look(segment, at.offset, record_head_size));
+    const auto head = decode_record_head(start, segment.head);
     if (!head || head->position != at.position) {
       return search_record(segment, position);
     }
@@ -65,11 +63,8 @@ StoreResult<std::string> SegmentLog::find_record(Segment& segment, std::uint64_t
     if (at.position < position) {
       continue;
     }
-    const auto bytes = look(segment, offset + record_head_size, head->size);
-    if (!bytes) {
-      return std::unexpected(bytes.error());
-    }
-    const std::string_view record = bytes->substr(0, head->size);
+    const auto bytes = TRY(look(segment, offset + record_head_size, head->size));
+    const std::string_view record = bytes.substr(0, head->size);
     if (!fits(*head, record, segment.head)) {
       return std::unexpected(no_record(position));
     }
@@ -80,11 +75,8 @@ StoreResult<std::string> SegmentLog::find_record(Segment& segment, std::uint64_t
 // Searches the whole segment, because a corrupt record interrupts the way from one record to the
 // next.
 StoreResult<std::string> SegmentLog::search_record(Segment& segment, std::uint64_t position) const {
-  const auto bytes = look(segment, 0, segment.end);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  const auto record = next_record(*bytes, segment.head, segment_head_size, position - 1);
+  const auto bytes = TRY(look(segment, 0, segment.end));
+  const auto record = next_record(bytes, segment.head, segment_head_size, position - 1);
   if (!record || record->position != position) {
     return std::unexpected(no_record(position));
   }
@@ -103,11 +95,8 @@ std::string SegmentLog::taken(std::string_view record, Mark next) const {
 StoreResult<std::string_view> SegmentLog::look(const Segment& segment, std::uint64_t offset,
                                                std::uint64_t bytes) const {
   if (reading_.first != segment.head.first) {
-    auto file = open_file(segment.path, O_RDONLY);
-    if (!file) {
-      return std::unexpected(file.error());
-    }
-    reading_ = {segment.head.first, std::move(*file), 0, {}, {}};
+    auto file = TRY(open_file(segment.path, O_RDONLY));
+    reading_ = {segment.head.first, std::move(file), 0, {}, {}};
   }
   if (offset >= segment.end) {
     return std::string_view();
@@ -116,12 +105,9 @@ StoreResult<std::string_view> SegmentLog::look(const Segment& segment, std::uint
   const std::uint64_t there = reading_.offset + reading_.bytes.size();
   if (offset < reading_.offset || std::min(segment.end, offset + bytes) > there) {
     const std::uint64_t size = std::min(std::max(bytes, read_at_once), segment.end - offset);
-    auto read = read_part(reading_.file, segment.path, offset, size);
-    if (!read) {
-      return std::unexpected(read.error());
-    }
+    auto read = TRY(read_part(reading_.file, segment.path, offset, size));
     reading_.offset = offset;
-    reading_.bytes = std::move(*read);
+    reading_.bytes = std::move(read);
   }
   return std::string_view(reading_.bytes).substr(offset - reading_.offset);
 }

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/position_file.h"
 #include "storage/disk/segment_log.h"
@@ -28,9 +29,7 @@ StoreResult<std::unique_ptr<SegmentLog>> SegmentLog::open(const fs::path& path, 
   if (!log->directory_.is_open()) {
     return std::unexpected(error_from_errno("opening", path));
   }
-  if (auto found = log->find_segments(); !found) {
-    return std::unexpected(found.error());
-  }
+  TRY(log->find_segments());
   return log;
 }
 
@@ -49,11 +48,8 @@ StoreResult<void> SegmentLog::find_segments() {
     std::uint64_t used = 0;
     std::from_chars(number.data(), number.data() + number.size(), used);
     next_number_ = std::max(next_number_.load(), used + 1);
-    const auto bytes = read_small_file(path, segment_head_size);
-    if (!bytes) {
-      return std::unexpected(bytes.error());
-    }
-    if (const auto head = decode_segment_head(*bytes)) {
+    const auto bytes = TRY(read_small_file(path, segment_head_size));
+    if (const auto head = decode_segment_head(bytes)) {
       segments_.push_back({path, *head, entries->file_size(error), 0, {}});
     } else {
       headless_.push_back(path);
@@ -66,11 +62,8 @@ StoreResult<void> SegmentLog::find_segments() {
 
   const fs::path floor_file = path_ / "floor";
   if (fs::exists(floor_file, error)) {
-    const auto bytes = read_small_file(floor_file);
-    if (!bytes) {
-      return std::unexpected(bytes.error());
-    }
-    const auto floor = decode_position(*bytes);
+    const auto bytes = TRY(read_small_file(floor_file));
+    const auto floor = decode_position(bytes);
     if (!floor || *floor == 0) {
       return std::unexpected(corrupted(floor_file.string() + " does not hold a position"));
     }
@@ -90,16 +83,10 @@ StoreResult<SegmentLog::Found> SegmentLog::examine(std::uint64_t w) {
   end_ = {examined_from_, segment_head_size};
   for (std::size_t i = examined_from_; i < segments_.size(); ++i) {
     Segment& segment = segments_[i];
-    const auto file = open_file(segment.path, O_RDONLY);
-    if (!file) {
-      return std::unexpected(file.error());
-    }
-    const auto bytes = read_part(*file, segment.path, 0, segment.end);
-    if (!bytes) {
-      return std::unexpected(bytes.error());
-    }
+    const auto file = TRY(open_file(segment.path, O_RDONLY));
+    const auto bytes = TRY(read_part(file, segment.path, 0, segment.end));
     std::uint64_t offset = segment_head_size;
-    while (const auto record = next_record(*bytes, segment.head, offset, next - 1)) {
+    while (const auto record = next_record(bytes, segment.head, offset, next - 1)) {
       if (record->position > std::max(next, w + 1) && !gap_) {
         gap_ = std::max(next, w + 1);
         before_gap_ = end_;
@@ -132,17 +119,9 @@ StoreResult<SegmentLog::Found> SegmentLog::examine(std::uint64_t w) {
 StoreResult<void> SegmentLog::begin(LogBounds kept, std::uint64_t proven) {
   const bool all = kept.last == last_;
   const bool before_gap = gap_ && kept.last + 1 == *gap_;
-  if (auto cut = cut_behind(all          ? end_
-                            : before_gap ? before_gap_
-                                         : Place{},
-                            kept.last, proven);
-      !cut) {
-    return cut;
-  }
+  TRY(cut_behind(all ? end_ : before_gap ? before_gap_ : Place{}, kept.last, proven));
   if (floor_ > kept.first) {
-    if (auto stored = store_floor(kept.first); !stored) {
-      return stored;
-    }
+    TRY(store_floor(kept.first));
   }
   first_ = kept.first;
   last_ = kept.last;
@@ -155,9 +134,7 @@ StoreResult<void> SegmentLog::begin(LogBounds kept, std::uint64_t proven) {
     fs::remove(copy, ignored);
   }
   for (const fs::path& file : std::exchange(headless_, {})) {
-    if (auto retired = retire(file); !retired) {
-      return retired;
-    }
+    TRY(retire(file));
   }
   return sync_directory(path_);
 }
@@ -168,9 +145,7 @@ StoreResult<void> SegmentLog::cut_behind(Place end, std::uint64_t last, std::uin
   const bool in_segment = end.offset > segment_head_size;
   const std::size_t whole = end.segment;
   while (segments_.size() > whole + (in_segment ? 1 : 0)) {
-    if (auto removed = remove_file(segments_.back().path); !removed) {
-      return removed;
-    }
+    TRY(remove_file(segments_.back().path));
     segments_.pop_back();
   }
   if (in_segment) {
@@ -182,9 +157,7 @@ StoreResult<void> SegmentLog::cut_behind(Place end, std::uint64_t last, std::uin
     if (!is_last && last_in_it <= proven) {
       continue;
     }
-    if (auto settled = settle(segments_[i], last_in_it, proven); !settled) {
-      return settled;
-    }
+    TRY(settle(segments_[i], last_in_it, proven));
   }
   return {};
 }
@@ -197,15 +170,12 @@ StoreResult<void> SegmentLog::cut_behind(Place end, std::uint64_t last, std::uin
 // So a segment is copied if it has records that no successful sync covers.
 StoreResult<void> SegmentLog::settle(const Segment& segment, std::uint64_t last,
                                      std::uint64_t proven) {
-  const auto file = open_file(segment.path, O_RDWR);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
+  const auto file = TRY(open_file(segment.path, O_RDWR));
   if (last > proven) {
-    const auto bytes = read_part(*file, segment.path, 0, segment.end);
-    return bytes ? write_small_file(segment.path, *bytes) : std::unexpected(bytes.error());
+    const auto bytes = TRY(read_part(file, segment.path, 0, segment.end));
+    return write_small_file(segment.path, bytes);
   }
-  if (::ftruncate(file->get(), static_cast<off_t>(segment.end)) != 0 || ::fsync(file->get()) != 0) {
+  if (::ftruncate(file.get(), static_cast<off_t>(segment.end)) != 0 || ::fsync(file.get()) != 0) {
     return std::unexpected(error_from_errno("cutting and syncing", segment.path));
   }
   return {};

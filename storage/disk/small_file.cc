@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 #include "wire/file/atomic_file.h"
 
@@ -52,9 +53,7 @@ StoreResult<std::string> read_small_file(const std::filesystem::path& path, std:
 StoreResult<std::string> read_part(const FileDescriptor& file, const std::filesystem::path& path,
                                    std::uint64_t offset, std::size_t size) {
   std::string bytes;
-  if (const auto read = read_into(bytes, file, path, offset, size); !read) {
-    return std::unexpected(read.error());
-  }
+  TRY(read_into(bytes, file, path, offset, size));
   return bytes;
 }
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/slice.h"
@@ -45,24 +46,18 @@ CheckpointFile::~CheckpointFile() {
 StoreResult<void> CheckpointFile::open() {
   files_.push_back(state_.incoming_ /
                    fmt::format("checkpoint-{:020}-{}.sst", position_, files_.size()));
-  if (auto opened = checked(writer_.Open(files_.back())); !opened) {
-    return opened;
-  }
+  TRY(checked(writer_.Open(files_.back())));
   hit(state_.options_.failpoint, "checkpoint begun");
   return {};
 }
 
 StoreResult<void> CheckpointFile::put(std::string_view key, std::string_view value) {
-  if (auto accepted = accept(key, key.size() + value.size()); !accepted) {
-    return accepted;
-  }
+  TRY(accept(key, key.size() + value.size()));
   return checked(writer_.Put(slice(key), slice(value)));
 }
 
 StoreResult<void> CheckpointFile::erase(std::string_view key) {
-  if (auto accepted = accept(key, key.size()); !accepted) {
-    return accepted;
-  }
+  TRY(accept(key, key.size()));
   ++deletes_;
   return checked(writer_.Delete(slice(key)));
 }
@@ -78,9 +73,7 @@ StoreResult<void> CheckpointFile::accept(std::string_view key, std::size_t row_s
     return std::unexpected(refused("rows under the store's own prefix are the store's"));
   }
   if (!position_written_ && key > position_key) {
-    if (auto written = put_position(); !written) {
-      return written;
-    }
+    TRY(put_position());
   }
   bytes_since_space_check_ += row_size;
   if (bytes_since_space_check_ >= bytes_between_space_checks) {
@@ -105,8 +98,8 @@ StoreResult<void> CheckpointFile::accept(std::string_view key, std::size_t row_s
 
 StoreResult<void> CheckpointFile::next_file() {
   bytes_before_ += writer_.FileSize();
-  const auto finished = checked(writer_.Finish());
-  return finished ? open() : finished;
+  TRY(checked(writer_.Finish()));
+  return open();
 }
 
 StoreResult<void> CheckpointFile::put_position() {
@@ -122,9 +115,7 @@ StoreResult<void> CheckpointFile::finish() {
     return std::unexpected(refused("this checkpoint is complete or has failed"));
   }
   if (!position_written_) {
-    if (auto written = put_position(); !written) {
-      return written;
-    }
+    TRY(put_position());
   }
   stage_ = Stage::finished;
   return checked(writer_.Finish());  // syncs the file
@@ -132,9 +123,7 @@ StoreResult<void> CheckpointFile::finish() {
 
 StoreResult<void> CheckpointFile::ingest() {
   if (stage_ != Stage::finished) {
-    if (auto finished = finish(); !finished) {
-      return finished;
-    }
+    TRY(finish());
   }
   stage_ = Stage::ended;
   hit(state_.options_.failpoint, "checkpoint file ready");

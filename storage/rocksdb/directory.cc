@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/facts.h"
 #include "storage/disk/position_file.h"
@@ -134,11 +135,8 @@ StoreResult<void> write_format(const fs::path& path, unsigned format) {
 }
 
 StoreResult<unsigned> check_format(const fs::path& path) {
-  auto text = read_small_file(path / "FORMAT");
-  if (!text) {
-    return std::unexpected(text.error());
-  }
-  const auto format = parse_format(*text);
+  auto text = TRY(read_small_file(path / "FORMAT"));
+  const auto format = parse_format(text);
   if (!format) {
     return std::unexpected(refused(
         fmt::format("{} does not say that this is a Starling data directory: it is corrupt or "
@@ -164,12 +162,8 @@ StoreResult<unsigned> check_format(const fs::path& path) {
 
 // Writes FORMAT last. So a directory with FORMAT has all files that must exist from the start.
 StoreResult<void> initialise(const fs::path& path) {
-  if (auto written = write_small_file(path / "outside", encode_position(0)); !written) {
-    return written;
-  }
-  if (auto written = write_small_file(path / "facts", encode_facts({})); !written) {
-    return written;
-  }
+  TRY(write_small_file(path / "outside", encode_position(0)));
+  TRY(write_small_file(path / "facts", encode_facts({})));
   return write_format(path, first_directory_format);
 }
 
@@ -195,33 +189,18 @@ StoreResult<Directory> Directory::open(const fs::path& given) {
   if (!path.has_filename()) {
     path = path.parent_path();  // "data/" names the same directory as "data"
   }
-  if (auto exists = ensure_exists(path); !exists) {
-    return std::unexpected(exists.error());
-  }
+  TRY(ensure_exists(path));
   if (auto is_ours = is_new(path); !is_ours) {  // before the first write into it
     return std::unexpected(is_ours.error());
   }
-  auto locked = lock(path);
-  if (!locked) {
-    return std::unexpected(locked.error());
+  auto locked = TRY(lock(path));
+  const auto fresh = TRY(is_new(path));  // again: another process may have written FORMAT meanwhile
+  if (fresh) {
+    TRY(initialise(path));
   }
-  const auto fresh = is_new(path);  // again: another process may have written FORMAT meanwhile
-  if (!fresh) {
-    return std::unexpected(fresh.error());
-  }
-  if (*fresh) {
-    if (auto initialised = initialise(path); !initialised) {
-      return std::unexpected(initialised.error());
-    }
-  }
-  const auto format = check_format(path);
-  if (!format) {
-    return std::unexpected(format.error());
-  }
-  Directory directory(std::move(path), std::move(*locked), *format);
-  if (auto emptied = empty_incoming(directory.incoming()); !emptied) {
-    return std::unexpected(emptied.error());
-  }
+  const auto format = TRY(check_format(path));
+  Directory directory(std::move(path), std::move(locked), format);
+  TRY(empty_incoming(directory.incoming()));
   return directory;
 }
 

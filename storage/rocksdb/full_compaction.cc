@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <rocksdb/table_properties.h>
 
+#include "common/try.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/slice.h"
 
@@ -75,9 +76,7 @@ std::vector<FullCompaction::Range> FullCompaction::ranges() const {
 // needs a second compaction. kForceOptimized promises the same, but beside other compactions it
 // leaves tables out, and says OK [RocksDB 7.8.3].
 StoreResult<void> FullCompaction::rewrite(const Range& range) {
-  if (auto moved = compact(range, rocksdb::BottommostLevelCompaction::kSkip); !moved) {
-    return moved;
-  }
+  TRY(compact(range, rocksdb::BottommostLevelCompaction::kSkip));
   std::vector<Table> rest = tables_in(range);
   const int last_level = rest.empty() ? 0 : std::ranges::max(rest, {}, &Table::level).level;
   std::erase_if(

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/scratch_folder.h"
 #include "storage/disk/small_file.h"
@@ -64,10 +65,10 @@ class IncomingFolder final : public IncomingFiles {
   }
 
   StoreResult<std::unique_ptr<Snapshot>> finish() override {
-    const auto ended = end_file();
-    const auto checked = ended ? await_check() : ended;
-    const auto synced = checked ? sync_directory(files()) : checked;
-    return synced ? open_state_folder(files()) : std::unexpected(synced.error());
+    TRY(end_file());
+    TRY(await_check());
+    TRY(sync_directory(files()));
+    return open_state_folder(files());
   }
 
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_new_state(std::uint64_t position) override {
@@ -79,16 +80,11 @@ class IncomingFolder final : public IncomingFiles {
     if (!is_state_file_name(name)) {
       return std::unexpected(refused("the other node sends a file whose name no state has"));
     }
-    if (auto ended = end_file(); !ended) {
-      return ended;
-    }
+    TRY(end_file());
     path_ = files() / name;
     size_ = 0;
-    auto file = open_file(path_, O_WRONLY | O_CREAT | O_EXCL);
-    if (!file) {
-      return std::unexpected(file.error());
-    }
-    file_ = std::move(*file);
+    auto file = TRY(open_file(path_, O_WRONLY | O_CREAT | O_EXCL));
+    file_ = std::move(file);
     return {};
   }
 
@@ -131,12 +127,9 @@ class IncomingFolder final : public IncomingFiles {
 StoreResult<std::shared_ptr<IncomingFiles>> begin_incoming_folder(
     StateDatabase& state, const std::filesystem::path& incoming, const FreeSpace& free_space,
     std::uint64_t bytes) {
-  const auto room = check_room(free_space, bytes, incoming);
-  auto scratch = room ? ScratchFolder::make(incoming) : std::unexpected(room.error());
-  if (!scratch) {
-    return std::unexpected(scratch.error());
-  }
-  auto folder = std::make_shared<IncomingFolder>(state, std::move(*scratch), free_space);
+  TRY(check_room(free_space, bytes, incoming));
+  auto scratch = TRY(ScratchFolder::make(incoming));
+  auto folder = std::make_shared<IncomingFolder>(state, std::move(scratch), free_space);
   if (::mkdir(folder->files().c_str(), 0755) != 0) {
     return std::unexpected(error_from_errno("making the folder", folder->files()));
   }

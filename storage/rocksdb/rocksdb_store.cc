@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "storage/disk/facts.h"
 #include "storage/disk/position_file.h"
 #include "storage/disk/segment_log.h"
@@ -200,9 +201,7 @@ StoreResult<void> RocksDbStore::Parts::check_damage(bool accept_loss) {
                             *accepted_damage, restore_log_advice())));
   }
   // If no part of the log continues the state, the log continues empty behind W.
-  if (auto begun = log->begin(what_continues(found), std::max(found.synced(), w)); !begun) {
-    return begun;
-  }
+  TRY(log->begin(what_continues(found), std::max(found.synced(), w)));
   return outside.write(log->synced());
 }
 
@@ -218,20 +217,14 @@ RocksDbStore::~RocksDbStore() = default;
 
 StoreResult<std::unique_ptr<RocksDbStore>> RocksDbStore::open(const std::filesystem::path& path,
                                                               const Options& options) {
-  auto directory = Directory::open(path);
-  if (!directory) {
-    return std::unexpected(directory.error());
-  }
-  auto outside = PositionFile::open(directory->outside());
-  if (!outside) {
-    return std::unexpected(outside.error());
-  }
-  auto facts = Facts::open(directory->facts());
+  auto directory = TRY(Directory::open(path));
+  auto outside = TRY(PositionFile::open(directory.outside()));
+  auto facts = Facts::open(directory.facts());
   if (!facts) {
-    return std::unexpected(as_refusal(facts.error(), directory->path()));
+    return std::unexpected(as_refusal(facts.error(), directory.path()));
   }
-  std::unique_ptr<Parts> parts = std::make_unique<Parts>(std::move(*directory), std::move(*outside),
-                                                         std::move(*facts), options);
+  std::unique_ptr<Parts> parts =
+      std::make_unique<Parts>(std::move(directory), std::move(outside), std::move(*facts), options);
   if (parts->disk_is_full()) {
     return std::unexpected(StoreError{
         StoreError::Code::no_space,
@@ -239,12 +232,8 @@ StoreResult<std::unique_ptr<RocksDbStore>> RocksDbStore::open(const std::filesys
                     "and start again",
                     parts->directory.path().string())});
   }
-  if (auto opened = parts->open_log_and_state(options); !opened) {
-    return std::unexpected(opened.error());
-  }
-  if (auto checked = parts->check_damage(options.accept_loss); !checked) {
-    return std::unexpected(checked.error());
-  }
+  TRY(parts->open_log_and_state(options));
+  TRY(parts->check_damage(options.accept_loss));
   parts->lay_in_ballast();
   return std::unique_ptr<RocksDbStore>(new RocksDbStore(std::move(parts)));
 }
@@ -290,9 +279,7 @@ StoreResult<std::uint64_t> RocksDbStore::sync() {
   if (!synced) {
     return synced;
   }
-  if (auto written = parts_->outside.write(*synced); !written) {
-    return std::unexpected(written.error());
-  }
+  TRY(parts_->outside.write(*synced));
   hit(parts_->failpoint, "outside written");
   parts_->lay_in_ballast();
   return synced;
@@ -342,9 +329,8 @@ StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_checkpoint(
 
 StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_new_state(
     std::uint64_t position) {
-  auto folder = ScratchFolder::make(parts_->directory.incoming());
-  return folder ? StateReplacement::begin(*parts_->state, std::move(*folder), position)
-                : std::unexpected(folder.error());
+  auto folder = TRY(ScratchFolder::make(parts_->directory.incoming()));
+  return StateReplacement::begin(*parts_->state, std::move(folder), position);
 }
 
 StoreResult<std::unique_ptr<SideFile>> RocksDbStore::begin_side_file() {

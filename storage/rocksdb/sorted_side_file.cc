@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <rocksdb/table.h>
 
+#include "common/try.h"
 #include "storage/rocksdb/errors.h"
 #include "storage/rocksdb/slice.h"
 
@@ -74,9 +75,7 @@ StoreResult<std::unique_ptr<SideFile>> SortedSideFile::begin(const std::filesyst
   static std::atomic<std::uint64_t> last = 0;
   std::unique_ptr<SortedSideFile> file(
       new SortedSideFile((folder / fmt::format("side-{}.sst", ++last)).string(), free_space));
-  if (auto opened = file->checked(file->writer_.Open(file->file_)); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(file->checked(file->writer_.Open(file->file_)));
   return file;
 }
 
@@ -99,9 +98,7 @@ StoreResult<void> SortedSideFile::finish() {
   if (rows_ == 0) {
     return {};  // RocksDB cannot write empty files
   }
-  if (auto finished = checked(writer_.Finish()); !finished) {
-    return finished;
-  }
+  TRY(checked(writer_.Finish()));
   reader_ = std::make_unique<rocksdb::SstFileReader>(options_);
   return checked(reader_->Open(file_));
 }

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <rocksdb/snapshot.h>
 
+#include "common/try.h"
 #include "storage/disk/folder_exchange.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
@@ -118,24 +119,17 @@ StoreResult<std::unique_ptr<StateDatabase>> StateDatabase::open(const std::files
                                                                 const FreeSpace& free_space,
                                                                 const SegmentLog& log,
                                                                 Options options) {
-  if (auto recovered = recover_folder_exchange(path); !recovered) {
-    return std::unexpected(recovered.error());
-  }
+  TRY(recover_folder_exchange(path));
   std::unique_ptr<StateDatabase> state(
       new StateDatabase(path, std::move(incoming), free_space, log, std::move(options)));
-  if (auto opened = state->open_database(); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(state->open_database());
   return state;
 }
 
 StoreResult<void> StateDatabase::open_database() {
-  const auto is_new = has_no_state(where_);
-  if (!is_new) {
-    return std::unexpected(is_new.error());
-  }
+  const auto is_new = TRY(has_no_state(where_));
   rocksdb::Options options = database_options();
-  options.create_if_missing = *is_new;
+  options.create_if_missing = is_new;
   OpenedDatabase database = nullptr;
   room_->start();
   const auto status = rocksdb::DB::Open(options, where_, &database);
@@ -145,9 +139,7 @@ StoreResult<void> StateDatabase::open_database() {
   database_ = std::unique_ptr<rocksdb::DB>(std::exchange(database, nullptr));
   errors_->attach(database_.get());
   room_->measure(*database_);
-  if (auto begun = leave_sequence_zero(); !begun) {
-    return begun;
-  }
+  TRY(leave_sequence_zero());
   trigger_.after_open(*database_);
   return read_position();
 }
@@ -182,12 +174,9 @@ StoreResult<void> StateDatabase::leave_sequence_zero() {
 }
 
 StoreResult<void> StateDatabase::read_position() {
-  const auto position = stored_position(nullptr);
-  if (!position) {
-    return std::unexpected(position.error());
-  }
-  has_checkpoint_ = position->has_value();
-  position_ = position->value_or(0);
+  const auto position = TRY(stored_position(nullptr));
+  has_checkpoint_ = position.has_value();
+  position_ = position.value_or(0);
   return {};
 }
 
@@ -262,9 +251,7 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::open_checkpoint(
     return std::unexpected(refused("another checkpoint is being written"));
   }
   auto file = std::make_unique<CheckpointFile>(*this, position);
-  if (auto opened = file->open(); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(file->open());
   return file;
 }
 
@@ -355,11 +342,8 @@ StoreResult<void> StateDatabase::begin_full_compaction() {
   if (!full_compaction_result()) {
     return std::unexpected(refused("another full compaction is running"));
   }
-  auto compaction = FullCompaction::begin(*database_, *room_);
-  if (!compaction) {
-    return std::unexpected(compaction.error());
-  }
-  full_compaction_ = std::move(*compaction);
+  auto compaction = TRY(FullCompaction::begin(*database_, *room_));
+  full_compaction_ = std::move(compaction);
   return {};
 }
 

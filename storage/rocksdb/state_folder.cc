@@ -11,6 +11,7 @@
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/utilities/checkpoint.h>
 
+#include "common/try.h"
 #include "storage/disk/small_file.h"
 #include "storage/expanded_snapshot.h"
 #include "storage/rocksdb/errors.h"
@@ -52,11 +53,8 @@ class StateFolder final : public Snapshot, private StateReader {
       return std::unexpected(error_from(status, doing("opening")));
     }
     database_ = std::unique_ptr<rocksdb::DB>(std::exchange(database, nullptr));
-    const auto position = stored_position(nullptr);
-    if (!position) {
-      return std::unexpected(position.error());
-    }
-    rows_.emplace(static_cast<const StateReader&>(*this), nullptr, position->value_or(0),
+    const auto position = TRY(stored_position(nullptr));
+    rows_.emplace(static_cast<const StateReader&>(*this), nullptr, position.value_or(0),
                   rocksdb::kReadAllTier);
     return {};
   }
@@ -115,8 +113,8 @@ class LinkedFiles final : public StateFiles {
   StoreResult<void> read(std::string_view name, std::uint64_t offset, std::size_t size,
                          std::string& out) const override {
     const fs::path path = fs::path(folder_) / name;
-    const auto file = open_file(path, O_RDONLY);
-    return file ? read_into(out, *file, path, offset, size) : std::unexpected(file.error());
+    const auto file = TRY(open_file(path, O_RDONLY));
+    return read_into(out, file, path, offset, size);
   }
   StoreResult<std::unique_ptr<Snapshot>> open() const override {
     return open_state_folder(folder_);
@@ -145,9 +143,7 @@ StoreResult<std::unique_ptr<StateFiles>> link_state_files(rocksdb::DB& state,
   std::random_device random;
   auto files = std::make_unique<LinkedFiles>(
       absolute / fmt::format("backup-{:08x}{:08x}", random(), random()));
-  if (auto linked = files->link(state); !linked) {
-    return std::unexpected(linked.error());
-  }
+  TRY(files->link(state));
   return files;
 }
 
@@ -167,9 +163,7 @@ StoreResult<void> check_state_file(const fs::path& file) {
 
 StoreResult<std::unique_ptr<Snapshot>> open_state_folder(const fs::path& folder) {
   auto state = std::make_unique<StateFolder>(folder);
-  if (auto opened = state->open(); !opened) {
-    return std::unexpected(opened.error());
-  }
+  TRY(state->open());
   return expand_key_rows(std::move(state));
 }
 

@@ -4,6 +4,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "storage/key_row.h"
 #include "storage/rocksdb/errors.h"
@@ -45,14 +46,11 @@ StoreResult<std::optional<std::uint64_t>> StateReader::stored_position(
     const rocksdb::Snapshot* snapshot) const {
   rocksdb::ReadOptions read = read_options();
   read.snapshot = snapshot;
-  auto row = read_row(position_key, read);
+  auto row = TRY(read_row(position_key, read));
   if (!row) {
-    return std::unexpected(row.error());
-  }
-  if (!*row) {
     return std::nullopt;
   }
-  ByteReader in(**row);
+  ByteReader in(*row);
   const std::uint8_t version = in.u8();
   const auto position = in.be<std::uint64_t>();
   if (version != position_row_version || !in.complete()) {

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "storage/disk/errors.h"
 
 namespace starling {
@@ -10,16 +11,10 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateReplacement::begin(StateData
                                                                        ScratchFolder folder,
                                                                        std::uint64_t position) {
   std::unique_ptr<StateReplacement> replacement(new StateReplacement(state, std::move(folder)));
-  auto fresh = state.open_beside(replacement->folder_.path());
-  if (!fresh) {
-    return std::unexpected(fresh.error());
-  }
-  replacement->fresh_ = std::move(*fresh);
-  auto rows = replacement->fresh_->open_checkpoint(position);
-  if (!rows) {
-    return rows;
-  }
-  replacement->rows_ = std::move(*rows);
+  auto fresh = TRY(state.open_beside(replacement->folder_.path()));
+  replacement->fresh_ = std::move(fresh);
+  auto rows = TRY(replacement->fresh_->open_checkpoint(position));
+  replacement->rows_ = std::move(rows);
   return replacement;
 }
 
@@ -33,9 +28,7 @@ StoreResult<void> StateReplacement::erase(std::string_view key) {
 
 StoreResult<void> StateReplacement::finish() {
   if (rows_) {
-    if (auto ingested = rows_->ingest(); !ingested) {
-      return ingested;
-    }
+    TRY(rows_->ingest());
     rows_.reset();
     fresh_.reset();
   }
@@ -43,8 +36,8 @@ StoreResult<void> StateReplacement::finish() {
 }
 
 StoreResult<void> StateReplacement::ingest() {
-  const auto finished = finish();
-  return finished ? state_.exchange_with(folder_.path() / "state") : finished;
+  TRY(finish());
+  return state_.exchange_with(folder_.path() / "state");
 }
 
 }  // namespace starling

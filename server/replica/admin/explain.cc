@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/deadline.h"
 #include "crdt/sorted_set.h"
 #include "crdt/stream.h"
@@ -70,8 +71,7 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
     found.types = object.types();
   }
   std::size_t bytes = 0;
-  const auto walked =
-      group_.memtable().for_each(key, CellName::first_at(CellKind{0}), CellKind{0xFF},
+  TRY(group_.memtable().for_each(key, CellName::first_at(CellKind{0}), CellKind{0xFF},
                                  [&](const CellName& name, const CellValue& value) {
                                    if (found.cells.size() == max_cells_shown ||
                                        (bytes > max_bytes_read && is_element(name.kind()))) {
@@ -81,21 +81,15 @@ StoreResult<Explainer::Found> Explainer::find(const ObjectKey& key) {
                                    found.cells.push_back({name, value});
                                    bytes += name.subkey().size() + heap_size(value);
                                    return MemTable::Walk::on;
-                                 });
-  if (!walked) {
-    return std::unexpected(walked.error());
-  }
+                                 }));
   return found;
 }
 
 StoreResult<std::string> Explainer::why(const ObjectKey& key,
                                         std::optional<std::string_view> json_path) {
-  const auto found = find(key);
-  if (!found) {
-    return std::unexpected(found.error());
-  }
+  const auto found = TRY(find(key));
   std::vector<std::string> sentences;
-  ObjectType visible = found->visible_type();
+  ObjectType visible = found.visible_type();
   if (json_path && visible != ObjectType::json && visible != ObjectType::none) {
     return std::unexpected(StoreError{StoreError::Code::refused,
                                       shown(key.key) + " is no JSON document; leave out the path"});
@@ -105,30 +99,27 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key,
                         " does not exist here: no write that this node has seen "
                         "is left standing.");
   }
-  if (found->types.size() > 1) {
+  if (found.types.size() > 1) {
     std::string others;
-    for (std::size_t i = 1; i < found->types.size(); ++i) {
-      others += (i > 1 ? ", " : "") + std::string(type_name(found->types[i].type));
+    for (std::size_t i = 1; i < found.types.size(); ++i) {
+      others += (i > 1 ? ", " : "") + std::string(type_name(found.types[i].type));
     }
     sentences.push_back("The key was created under several types at the same time; the " +
                         std::string(type_name(visible)) +
                         " was created last and is what reads show; hidden: " + others + ".");
   }
   if (!json_path) {
-    sentences_of(key, found->cells, visible, sentences);
+    sentences_of(key, found.cells, visible, sentences);
   }
   if (visible == ObjectType::json) {
-    const auto has_match = json_sentences(key, json_path.value_or("$"), sentences);
-    if (!has_match) {
-      return std::unexpected(has_match.error());
-    }
-    visible = *has_match ? visible : ObjectType::none;
-  } else if (found->truncated) {
-    sentences.push_back("Only the first " + std::to_string(found->cells.size()) +
+    const auto has_match = TRY(json_sentences(key, json_path.value_or("$"), sentences));
+    visible = has_match ? visible : ObjectType::none;
+  } else if (found.truncated) {
+    sentences.push_back("Only the first " + std::to_string(found.cells.size()) +
                         " parts are shown.");
   }
   if (!json_path) {
-    journal_sentences(key, *found, sentences);
+    journal_sentences(key, found, sentences);
   }
   JsonWriter json;
   json.begin_object();

@@ -3,6 +3,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/try.h"
 #include "crdt/stream.h"
 #include "crdt/varint.h"
 #include "server/replica/admin/explain.h"
@@ -152,23 +153,20 @@ void Explainer::write_cell(JsonWriter& json, const Cell& cell) const {
 }
 
 StoreResult<std::string> Explainer::explain(const ObjectKey& key) {
-  const auto found = find(key);
-  if (!found) {
-    return std::unexpected(found.error());
-  }
+  const auto found = TRY(find(key));
   std::size_t metadata = 0;
   JsonWriter json;
   json.begin_object();
   json.key("key");
   write_bytes(json, key.key);
-  json.key("type").value(type_name(client_type(found->visible_type())));
+  json.key("type").value(type_name(client_type(found.visible_type())));
   json.key("cells").begin_array();
-  for (const Cell& cell : found->cells) {
+  for (const Cell& cell : found.cells) {
     metadata += metadata_bytes(cell.name, cell.value);
     write_cell(json, cell);
   }
   json.end_array();
-  json.key("truncated").value(found->truncated);
+  json.key("truncated").value(found.truncated);
   json.key("metadata_bytes").value(std::uint64_t{metadata});
   json.end_object();
   return json.take();

@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::replica {
@@ -77,9 +78,7 @@ std::expected<std::vector<std::string>, wire::Error> SalvageSession::read(
     if (!there) {
       return std::unexpected(refused("this is no valid salvage request"));
     }
-    if (auto begun = begin(std::move(*there)); !begun) {
-      return std::unexpected(begun.error());
-    }
+    TRY(begin(std::move(*there)));
   }
   if (!salvage_) {
     return std::unexpected(refused("this node was restarted in between: begin again"));

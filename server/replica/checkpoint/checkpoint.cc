@@ -6,6 +6,7 @@
 
 #include <boost/sort/pdqsort/pdqsort.hpp>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/forward_reads.h"
@@ -48,32 +49,18 @@ class CheckpointRun {
   }
 
   StoreResult<void> write() {
-    if (auto begun = derived_.begin(); !begun) {
-      return begun;
-    }
+    TRY(derived_.begin());
     const KeyRanges ranges = derived_.anew() ? all_cells() : ranges_under(memtable_.tombstones);
-    if (auto found = gc_.find(meta_.gc_from); !found) {
-      return found;
-    }
+    TRY(gc_.find(meta_.gc_from));
     for (const auto& [from, to] : ranges) {
-      if (auto written = write_frozen_below(from); !written) {
-        return written;
-      }
-      if (auto written = cells_.collect_up_to(from); !written) {
-        return written;
-      }
-      if (auto swept = sweep(from, to); !swept) {
-        return swept;
-      }
+      TRY(write_frozen_below(from));
+      TRY(cells_.collect_up_to(from));
+      TRY(sweep(from, to));
     }
     while (next_ < frozen_.size()) {
-      if (auto written = write_next(); !written) {
-        return written;
-      }
+      TRY(write_next());
     }
-    if (auto written = cells_.collect_up_to(meta_prefix); !written) {
-      return written;
-    }
+    TRY(cells_.collect_up_to(meta_prefix));
     done_.cells = objects_.rows();
     done_.bytes = objects_.bytes();
     done_.has_tombstones = gc_.any_left();
@@ -122,9 +109,7 @@ class CheckpointRun {
 
   StoreResult<void> write_frozen_below(const std::string& from) {
     while (frozen_before(from)) {
-      if (auto written = write_next(); !written) {
-        return written;
-      }
+      TRY(write_next());
     }
     return {};
   }
@@ -159,15 +144,12 @@ class CheckpointRun {
       base_.prefetch(frozen.prefix);
     }
     const bool is_whole = changes.cells.is_complete() && changes.cells.page_count() <= 1;
-    const auto shape = is_whole ? write_whole(frozen) : write_changes(frozen);
-    if (!shape) {
-      return std::unexpected(shape.error());
-    }
+    const auto shape = TRY(is_whole ? write_whole(frozen) : write_changes(frozen));
     if (!mutant("shape_not_updated")) {
-      changes.shape = *shape;
+      changes.shape = shape;
     }
-    const auto counted = derived_.count_key(frozen);
-    return counted ? note_conflicts(frozen) : counted;
+    TRY(derived_.count_key(frozen));
+    return note_conflicts(frozen);
   }
 
   // Memory has all cells in the encoding of the disk, so their key row needs no read.
@@ -197,8 +179,8 @@ class CheckpointRun {
         ++done_.quarantined;
       }
     }
-    const auto counts = derived_.count_items(frozen);
-    return counts ? cells_.end(*counts) : std::unexpected(counts.error());
+    const auto counts = TRY(derived_.count_items(frozen));
+    return cells_.end(counts);
   }
 
   // Finds conflicts in cells that the main thread had not read (Generations::leave_undecided).
@@ -212,25 +194,20 @@ class CheckpointRun {
     };
     const ConflictFinder::Note note = [this](Conflict line) { conflicts_.note(std::move(line)); };
     const ConflictFinder finder(meta_.row.streams, note);
-    if (auto found = find_conflicts(finder, key, frozen.cells, read); !found) {
-      return found;
-    }
+    TRY(find_conflicts(finder, key, frozen.cells, read));
     VisibleType types;
     bool has_unchanged_text = false;
-    const auto merged = merge_cells(
-        frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, conflict_rows_),
-        [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
-          const auto value = base_.joined(key, cell);
-          if (!value || is_empty(*value)) {
-            return MemTable::Walk::on;
-          }
-          has_unchanged_text = has_unchanged_text ||
-                               (!cell.change && cell.name->kind() == CellKind::string_register);
-          return types.see(*cell.name, *value);
-        });
-    if (!merged) {
-      return std::unexpected(merged.error());
-    }
+    TRY(merge_cells(frozen.prefix, frozen.cells, base_.rows_of(frozen.prefix, conflict_rows_),
+                    [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
+                      const auto value = base_.joined(key, cell);
+                      if (!value || is_empty(*value)) {
+                        return MemTable::Walk::on;
+                      }
+                      has_unchanged_text =
+                          has_unchanged_text ||
+                          (!cell.change && cell.name->kind() == CellKind::string_register);
+                      return types.see(*cell.name, *value);
+                    }));
     finder.compare(key, types);
     // A kill may have taken the winner of a string on disk, so that another value wins now.
     return has_unchanged_text && !mutant("cold_kill_is_silent")
@@ -268,16 +245,13 @@ class CheckpointRun {
         return swept;
       }
     }
-    const auto status = rows->status();
-    return status ? sweep_frozen_below(to, *rows) : status;
+    TRY(rows->status());
+    return sweep_frozen_below(to, *rows);
   }
 
   StoreResult<void> sweep_frozen_below(const std::string& end, RowIterator& rows) {
     while (frozen_before(end)) {
-      if (auto written = needs_sweep(frozen_[next_].key()) ? sweep_next(rows) : write_next();
-          !written) {
-        return written;
-      }
+      TRY(needs_sweep(frozen_[next_].key()) ? sweep_next(rows) : write_next());
     }
     return {};
   }
@@ -285,8 +259,8 @@ class CheckpointRun {
   StoreResult<void> sweep_next(RowIterator& rows) {
     const FrozenObject object = take_next();
     object.changes.shape = {};
-    const auto swept = sweep_.sweep(object.key(), object.prefix, object.cells, rows);
-    return swept ? note_conflicts(object) : swept;
+    TRY(sweep_.sweep(object.key(), object.prefix, object.cells, rows));
+    return note_conflicts(object);
   }
 
   static std::optional<ObjectKey> object_at(std::string_view key) {
@@ -310,11 +284,9 @@ class CheckpointRun {
       rows_.put(outcome_key(hour_of(outcome.hlc), id), encode_outcome(outcome));
     }
     add_conflicts();
-    if (auto derived = derived_.finish(); !derived) {
-      return derived;
-    }
-    const auto expired = expire();
-    return expired ? rows_.write_to(writer_) : expired;
+    TRY(derived_.finish());
+    TRY(expire());
+    return rows_.write_to(writer_);
   }
 
   void add_conflicts() {
@@ -361,9 +333,7 @@ class CheckpointRun {
         places->seek(places_end(read_origin(key)));
       }
     }
-    if (auto status = places->status(); !status) {
-      return status;
-    }
+    TRY(places->status());
     if (meta_.now_hour <= outcome_hours_kept) {
       return {};
     }

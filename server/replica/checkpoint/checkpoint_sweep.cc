@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/counter_tombstones.h"
@@ -49,21 +50,17 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
       gc_.note(cell.row);
     }
     exists = exists || (is_value(kind) && is_present(*value));
-    if (auto counted = count(object, frozen, *cell.name, *value, counts); !counted) {
-      return std::unexpected(counted.error());
-    }
+    TRY(count(object, frozen, *cell.name, *value, counts));
     return MemTable::Walk::on;
   };
   cells_.begin_at(prefix, rows);
-  if (auto merged = merge_cells(prefix, frozen, rows, sweep_cell); !merged) {
-    return merged;
-  }
+  TRY(merge_cells(prefix, frozen, rows, sweep_cell));
   if (exists || !mutant("swept_still_counted")) {
     derived_.follow_key(object.db, existed, exists);
   }
-  const auto new_counts = derived_.if_changed(prefix, counts);
-  const auto shape = new_counts ? cells_.end(*new_counts) : std::unexpected(new_counts.error());
-  return shape ? StoreResult<void>() : std::unexpected(shape.error());
+  const auto new_counts = TRY(derived_.if_changed(prefix, counts));
+  TRY(cells_.end(new_counts));
+  return {};
 }
 
 // True if the stored cell made its key count as existing.

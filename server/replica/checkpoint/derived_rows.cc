@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/deadlines.h"
@@ -9,14 +10,11 @@
 namespace starling::replica {
 
 StoreResult<void> DerivedRows::begin() {
-  const auto version = base_.snapshot().get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
+  const auto version = TRY(base_.snapshot().get(derived_version_key()));
   if (base_.tombstones().any_wide()) {
     all_counts_ = base_.snapshot().scan(counts_key({}), counts_end());
   }
-  if (*version == derived_version) {
+  if (version == derived_version) {
     return {};
   }
   rows_.put(derived_version_key(), derived_version);
@@ -38,17 +36,11 @@ StoreResult<void> DerivedRows::count_key(const FrozenObject& frozen) {
   Presence exists = frozen.changes.exists;
   const std::uint8_t db = frozen.changes.entry->db();
   if (existed == Presence::unknown && frozen.changes.is_blind) {
-    const auto has_text = has_stored_text(base_.snapshot(), frozen.key());
-    if (!has_text) {
-      return std::unexpected(has_text.error());
-    }
-    existed = presence(*has_text);
+    const auto has_text = TRY(has_stored_text(base_.snapshot(), frozen.key()));
+    existed = presence(has_text);
   } else if (existed == Presence::unknown) {
-    const auto before = keys_at_w(db);
-    if (!before) {
-      return std::unexpected(before.error());
-    }
-    if (*before == 0) {
+    const auto before = TRY(keys_at_w(db));
+    if (before == 0) {
       existed = Presence::absent;
     }
   }
@@ -80,11 +72,8 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
   if (known != keys_at_w_.end()) {
     return known->second;
   }
-  const auto stored = base_.snapshot().get(key_count_key(db));
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  return keys_at_w_[db] = decode_key_count(*stored);
+  const auto stored = TRY(base_.snapshot().get(key_count_key(db)));
+  return keys_at_w_[db] = decode_key_count(stored);
 }
 
 // ---------------------------------------------------------------- items
@@ -104,27 +93,24 @@ StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& 
     return cells.directory().counts;
   }
   const auto at_w =
-      frozen.changes.existed == Presence::absent ? Counts() : counts_at_w(frozen.prefix);
-  if (!at_w) {
-    return std::unexpected(at_w.error());
-  }
-  Counts counts = *at_w;
+      TRY(frozen.changes.existed == Presence::absent ? Counts() : counts_at_w(frozen.prefix));
+  Counts counts = at_w;
   for (; next != DirtyCells::end(); ++next) {
     const CellName name = (*next).name();
-    const auto before = was(frozen, name, *next, *at_w);
-    const auto after = before ? now(frozen, name, *next, *at_w) : before;
+    const auto before = was(frozen, name, *next, at_w);
+    const auto after = before ? now(frozen, name, *next, at_w) : before;
     auto twin = after;
     if (after && *before != *after && has_twin(name.kind())) {
       const CellName other = twin_of(name);
-      twin = is_totals(name.kind()) ? now(frozen, other, frozen.cells.find(other), *at_w)
-                                    : was(frozen, other, std::nullopt, *at_w);
+      twin = is_totals(name.kind()) ? now(frozen, other, frozen.cells.find(other), at_w)
+                                    : was(frozen, other, std::nullopt, at_w);
     }
     if (!twin) {
       return std::unexpected(twin.error());
     }
     counts.add(name.kind(), change_of(*before, *after), *twin == Presence::present);
   }
-  return counts == *at_w ? std::nullopt : std::optional(counts);
+  return counts == at_w ? std::nullopt : std::optional(counts);
 }
 
 // Reads the stored cell, unless the main thread or the counts tell.
@@ -139,8 +125,8 @@ StoreResult<Presence> DerivedRows::was(const FrozenObject& frozen, const CellNam
   }
   std::string key = frozen.prefix;
   append_cell_name(key, name);
-  const auto stored = base_.cell(key, name.kind());
-  return stored ? StoreResult<Presence>(presence_of(*stored)) : std::unexpected(stored.error());
+  const auto stored = TRY(base_.cell(key, name.kind()));
+  return StoreResult<Presence>(presence_of(stored));
 }
 
 StoreResult<Presence> DerivedRows::now(const FrozenObject& frozen, const CellName& name,
@@ -149,9 +135,8 @@ StoreResult<Presence> DerivedRows::now(const FrozenObject& frozen, const CellNam
   if (!change || !change->state.is_partial) {
     return change ? change->presence() : was(frozen, name, change, at_w);
   }
-  const auto joined = base_.read(frozen.key(), name, change);
-  return joined ? StoreResult<Presence>(presence(*joined && is_present(**joined)))
-                : std::unexpected(joined.error());
+  const auto joined = TRY(base_.read(frozen.key(), name, change));
+  return StoreResult<Presence>(presence(joined && is_present(*joined)));
 }
 
 StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
@@ -160,24 +145,17 @@ StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
   }
   const std::string row = counts_key(prefix);
   if (all_counts_ != nullptr) {
-    const auto stored = read_forward(*all_counts_, row);
-    return stored ? StoreResult<Counts>(decode_counts(*stored).value_or(Counts{}))
-                  : std::unexpected(stored.error());
+    const auto stored = TRY(read_forward(*all_counts_, row));
+    return StoreResult<Counts>(decode_counts(stored).value_or(Counts{}));
   }
-  const auto stored = base_.snapshot().get(row);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  return *stored ? decode_counts(**stored).value_or(Counts{}) : Counts{};
+  const auto stored = TRY(base_.snapshot().get(row));
+  return stored ? decode_counts(*stored).value_or(Counts{}) : Counts{};
 }
 
 StoreResult<std::optional<Counts>> DerivedRows::if_changed(const std::string& prefix,
                                                            const Counts& counts) {
-  const auto before = anew_ ? StoreResult<Counts>{} : counts_at_w(prefix);
-  if (!before) {
-    return std::unexpected(before.error());
-  }
-  return *before != counts ? std::optional(counts) : std::nullopt;
+  const auto before = TRY(anew_ ? StoreResult<Counts>{} : counts_at_w(prefix));
+  return before != counts ? std::optional(counts) : std::nullopt;
 }
 
 // ---------------------------------------------------------------- rows
@@ -185,8 +163,8 @@ StoreResult<std::optional<Counts>> DerivedRows::if_changed(const std::string& pr
 // The rows that are derived again win over these erases.
 StoreResult<void> DerivedRows::erase_old_rows() {
   const Snapshot& old = base_.snapshot();
-  const auto erased = rows_.erase_all(*old.scan(counts_key({}), counts_end()));
-  return erased ? rows_.erase_all(*old.scan(deadline_rows_from(0), deadline_rows_end())) : erased;
+  TRY(rows_.erase_all(*old.scan(counts_key({}), counts_end())));
+  return rows_.erase_all(*old.scan(deadline_rows_from(0), deadline_rows_end()));
 }
 
 StoreResult<void> DerivedRows::finish() {
@@ -195,16 +173,11 @@ StoreResult<void> DerivedRows::finish() {
     for (; old->valid(); old->next()) {
       key_change_.try_emplace(static_cast<std::uint8_t>(old->key().back()));
     }
-    if (auto status = old->status(); !status) {
-      return status;
-    }
+    TRY(old->status());
   }
   for (const auto& [db, change] : key_change_) {
-    const auto before = counts_keys_anew(db) ? StoreResult<std::int64_t>(0) : keys_at_w(db);
-    if (!before) {
-      return std::unexpected(before.error());
-    }
-    rows_.set_key_count(db, *before + change);
+    const auto before = TRY(counts_keys_anew(db) ? StoreResult<std::int64_t>(0) : keys_at_w(db));
+    rows_.set_key_count(db, before + change);
   }
   return anew_ ? erase_old_rows() : StoreResult<void>();
 }

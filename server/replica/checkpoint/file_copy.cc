@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
@@ -43,43 +44,33 @@ StoreResult<void> FileCopy::take(std::string_view rows, bool last) {
                                       "a piece of its files does not follow the one before"});
   }
   if (files_ == nullptr) {
-    auto files = store_.receive_state_files(key->total);
-    if (!files) {
-      return std::unexpected(files.error());
-    }
-    files_ = std::move(*files);
+    auto files = TRY(store_.receive_state_files(key->total));
+    files_ = std::move(files);
   }
   if (auto appended = files_->append(key->name, bytes); !appended || !last) {
     return appended;
   }
-  const auto found = find_changes();
-  return found ? write_changes() : found;
+  TRY(find_changes());
+  return write_changes();
 }
 
 StoreResult<void> FileCopy::find_changes() {
-  const auto state = files_->finish();
-  const auto about = state ? (*state)->get(checkpoint_key()) : std::unexpected(state.error());
-  if (!about) {
-    return std::unexpected(about.error());
-  }
+  const auto state = TRY(files_->finish());
+  const auto about = TRY(state->get(checkpoint_key()));
   // RocksDB takes a MANIFEST that lacks its end for an older state, or for an empty one.
-  auto theirs = *about ? StateMeaning::decode(**about) : std::nullopt;
+  auto theirs = about ? StateMeaning::decode(*about) : std::nullopt;
   if (!theirs || !seen_.leq(theirs->seen)) {
     return std::unexpected(StoreError{StoreError::Code::corruption,
                                       "its files lack the checkpoint that it has named"});
   }
   seen_ = theirs->seen;
   changes_.put(checkpoint_key(), checkpoint_row_of_copy(std::move(theirs->row)));
-  return mutant("files_keep_local_rows") ? StoreResult<void>()
-                                         : erase_local_rows(**state, changes_);
+  return mutant("files_keep_local_rows") ? StoreResult<void>() : erase_local_rows(*state, changes_);
 }
 
 StoreResult<void> FileCopy::write_changes() {
-  auto file = files_->begin_new_state(position_);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
-  file_ = std::move(*file);
+  auto file = TRY(files_->begin_new_state(position_));
+  file_ = std::move(file);
   const auto written = changes_.write_to(*file_);
   changes_.clear();  // here, so that the main thread deletes no files
   return written ? file_->finish() : written;

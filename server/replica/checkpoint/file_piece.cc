@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <numeric>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 
 namespace starling::replica {
@@ -40,9 +41,7 @@ StoreResult<bool> read_file_piece(const StateFiles& files, std::string_view afte
   put_bytes(rows, key.encode());
   put_varint(rows, size);
   const std::size_t end = rows.size() + size;
-  if (const auto read = files.read(name, offset, size, rows); !read) {
-    return std::unexpected(read.error());
-  }
+  TRY(files.read(name, offset, size, rows));
   if (rows.size() != end) {
     return std::unexpected(
         StoreError{StoreError::Code::corruption, "the file " + name + " has become shorter"});

@@ -3,6 +3,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/peer_rows.h"
@@ -13,13 +14,9 @@ StoreResult<std::unique_ptr<StateCopy>> RowCopy::begin(Store& store, StateMeanin
                                                        const CopyPlace& place,
                                                        const ConflictRows& journal,
                                                        std::size_t sort_bytes) {
-  auto file = place.replaces ? store.begin_new_state(place.position)
-                             : store.begin_checkpoint(place.position);
-  if (!file) {
-    return std::unexpected(file.error());
-  }
-  std::unique_ptr<RowCopy> copy(
-      new RowCopy(std::move(*file), std::move(theirs), store, sort_bytes));
+  auto file = TRY(place.replaces ? store.begin_new_state(place.position)
+                                 : store.begin_checkpoint(place.position));
+  std::unique_ptr<RowCopy> copy(new RowCopy(std::move(file), std::move(theirs), store, sort_bytes));
   copy->indexer_.rows().put(checkpoint_key(), checkpoint_row_of_copy(copy->theirs_.row));
   for (const auto& [key, value] : journal) {
     copy->indexer_.rows().set(key, value);

@@ -5,6 +5,7 @@
 
 #include <boost/sort/pdqsort/pdqsort.hpp>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/prefetch.h"
@@ -45,9 +46,7 @@ class MergeRows final : public RowIterator {
   }
   StoreResult<void> status() const override {
     for (const auto& source : sources_) {
-      if (auto status = source->status(); !status) {
-        return status;
-      }
+      TRY(source->status());
     }
     return {};
   }
@@ -189,11 +188,8 @@ StoreResult<void> RowSorter::write_to(CheckpointWriter& writer) {
   const auto row = rows();
   for (; row->valid(); row->next()) {
     const std::string_view value = row->value();
-    if (auto written = value.empty() ? writer.erase(row->key())
-                                     : writer.put(row->key(), value.substr(put_mark.size()));
-        !written) {
-      return written;
-    }
+    TRY(value.empty() ? writer.erase(row->key())
+                      : writer.put(row->key(), value.substr(put_mark.size())));
   }
   return row->status();
 }

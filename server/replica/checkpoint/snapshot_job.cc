@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/hash.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -28,13 +29,10 @@ namespace {
 // V is read from the links, because another checkpoint may have come since the job began. That
 // also shows that the files open.
 StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
-  auto files = store.link_state_files();
-  const auto rows = files ? (*files)->open() : std::unexpected(files.error());
-  if (!rows) {
-    return std::unexpected(rows.error());
-  }
-  if (SnapshotReader(**rows, done).prepare()) {
-    done.files = std::move(*files);
+  auto files = TRY(store.link_state_files());
+  const auto rows = TRY(files->open());
+  if (SnapshotReader(*rows, done).prepare()) {
+    done.files = std::move(files);
   }
   return {};
 }
@@ -56,32 +54,24 @@ std::shared_ptr<const StateFiles> files_for_peer(const SnapshotJob::Params& para
 // learns which rows differ.
 StoreResult<void> rows_page(const SnapshotJob::Params& params, const Store& store,
                             SnapshotJobDone& done) {
-  const auto about = done.snapshot->get(checkpoint_key());
-  if (!about) {
-    return std::unexpected(about.error());
-  }
-  const auto meaning = *about ? StateMeaning::decode(**about) : std::nullopt;
+  const auto about = TRY(done.snapshot->get(checkpoint_key()));
+  const auto meaning = about ? StateMeaning::decode(*about) : std::nullopt;
   if (!meaning) {
     return std::unexpected(StoreError{StoreError::Code::corruption, "there is no checkpoint row"});
   }
   if (params.symbols > 0) {
-    auto symbols = code_rows(*done.snapshot, meaning->origins, params.only->salt, params.symbols);
-    if (!symbols) {
-      return std::unexpected(symbols.error());
-    }
-    done.symbols = symbols->encode();
+    auto symbols =
+        TRY(code_rows(*done.snapshot, meaning->origins, params.only->salt, params.symbols));
+    done.symbols = symbols.encode();
   } else {
     done.files = files_for_peer(params, store);
-    const auto all = done.files
-                         ? read_file_piece(*done.files, params.cursor, params.limit, done.rows)
-                         : read_state_rows(*done.snapshot, meaning->origins, params.cursor,
-                                           params.only.get(), params.limit, done.rows);
-    if (!all) {
-      return std::unexpected(all.error());
-    }
-    done.next_cursor = *all ? "" : "more";
+    const auto all =
+        TRY(done.files ? read_file_piece(*done.files, params.cursor, params.limit, done.rows)
+                       : read_state_rows(*done.snapshot, meaning->origins, params.cursor,
+                                         params.only.get(), params.limit, done.rows));
+    done.next_cursor = all ? "" : "more";
   }
-  done.about = params.cursor.empty() ? **about : "";
+  done.about = params.cursor.empty() ? *about : "";
   return {};
 }
 
@@ -91,13 +81,10 @@ StoreResult<void> verify_page(const SnapshotJob::Params& params, const OriginTab
   StateCheck check(*done.snapshot, origins, damage);
   const std::uint16_t from =
       params.cursor.empty() ? 0 : ByteReader(params.cursor).be<std::uint16_t>();
-  const auto checked = check.run({.first = params.bucket.value_or(from),
-                                  .bytes = params.limit,
-                                  .objects = params.bucket.has_value(),
-                                  .key_hashes = params.key_hashes});
-  if (!checked) {
-    return std::unexpected(checked.error());
-  }
+  TRY(check.run({.first = params.bucket.value_or(from),
+                 .bytes = params.limit,
+                 .objects = params.bucket.has_value(),
+                 .key_hashes = params.key_hashes}));
   done.items = check.take_lines();
   if (const auto next = check.next()) {
     put_be(done.next_cursor, *next);

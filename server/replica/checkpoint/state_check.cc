@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/forward_reads.h"
@@ -37,11 +38,8 @@ bool StateCheck::are_key_hashes_of(std::uint16_t bucket, std::string_view bytes)
 }
 
 StoreResult<void> StateCheck::run(const Part& part) {
-  const auto version = snapshot_.get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
-  counted_ = *version == derived_version;
+  const auto version = TRY(snapshot_.get(derived_version_key()));
+  counted_ = version == derived_version;
   lists_objects_ = part.objects;
   if (!part.key_hashes.empty()) {
     for (ByteReader in(part.key_hashes); in.ok() && !in.at_end();) {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/state_join.h"
@@ -72,9 +73,7 @@ StoreResult<void> for_each_row(const Snapshot& snapshot, const std::string& afte
         return {};
       }
     }
-    if (auto status = found->status(); !status) {
-      return status;
-    }
+    TRY(found->status());
   }
   return {};
 }
@@ -149,33 +148,24 @@ StoreResult<std::unique_ptr<StateComparison>> StateComparison::begin(Store& stor
     return undecodable_peer_row();
   }
   auto own = store.snapshot();
-  const auto row = own->get(checkpoint_key());
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  auto ours = *row ? StateMeaning::decode(**row) : std::optional(StateMeaning{});
+  const auto row = TRY(own->get(checkpoint_key()));
+  auto ours = row ? StateMeaning::decode(*row) : std::optional(StateMeaning{});
   if (!ours) {
     return std::unexpected(undecodable_row("this node"));
   }
-  auto kept = store.begin_side_file();
-  if (!kept) {
-    return std::unexpected(kept.error());
-  }
+  auto kept = TRY(store.begin_side_file());
   return std::unique_ptr<StateComparison>(
-      new StateComparison(std::move(own), std::move(*kept), std::move(*ours), std::move(*theirs)));
+      new StateComparison(std::move(own), std::move(kept), std::move(*ours), std::move(*theirs)));
 }
 
 // ---------------------------------------------------------------- comparing
 
 StoreResult<std::optional<std::vector<std::uint64_t>>> StateComparison::reconcile(
     std::uint64_t salt, const CodedSymbols& theirs) {
-  const auto own = code_rows(*own_, ours_.origins, salt, theirs.size());
-  if (!own) {
-    return std::unexpected(own.error());
-  }
-  auto difference = own->against(theirs);
+  const auto own = TRY(code_rows(*own_, ours_.origins, salt, theirs.size()));
+  auto difference = own.against(theirs);
   if (!difference) {
-    estimate_ = own->estimate_difference(theirs);
+    estimate_ = own.estimate_difference(theirs);
     return std::nullopt;
   }
   different_own_ = RowNumbers{salt, {difference->here.begin(), difference->here.end()}};
@@ -197,26 +187,19 @@ StoreResult<void> StateComparison::take(std::string_view rows, bool last) {
   if (auto taken = take_peer_rows(rows, last_key_, take_one); !taken || !last) {
     return taken;
   }
-  if (auto passed = pass_own(meta_prefix); !passed) {
-    return passed;
-  }
+  TRY(pass_own(meta_prefix));
   own_rows_.reset();
   return kept_->finish();
 }
 
 StoreResult<void> StateComparison::take_row(std::string_view key, std::string_view value) {
-  if (auto passed = pass_own(key); !passed) {
-    return passed;
-  }
+  TRY(pass_own(key));
   if (key >= meta_prefix) {
     if (key < outcomes_begin() || key >= outcomes_end()) {
       return undecodable_peer_row();
     }
-    const auto own = own_->get(key);
-    if (!own) {
-      return std::unexpected(own.error());
-    }
-    return *own ? StoreResult<void>() : keep(key, value);  // the answer that is already here stays
+    const auto own = TRY(own_->get(key));
+    return own ? StoreResult<void>() : keep(key, value);  // the answer that is already here stays
   }
   if (!own_rows_->valid() || own_rows_->key() != key) {
     return compare(key, {}, value);
@@ -234,9 +217,7 @@ StoreResult<void> StateComparison::pass_own(std::string_view key) {
                                                     own_rows_->value(), ours_.origins, scratch))) {
       continue;  // the peer has the same row
     }
-    if (auto compared = compare(own_rows_->key(), own_rows_->value(), {}); !compared) {
-      return compared;
-    }
+    TRY(compare(own_rows_->key(), own_rows_->value(), {}));
   }
   return own_rows_->status();
 }
@@ -340,9 +321,7 @@ StoreResult<void> StateComparison::write_joins(TransferIndexer& indexer, const S
       met_.push_back({key.object, {CellKind::json_node, {}}});
     }
     const std::string stored = is_empty(joined) ? "" : encode_stored(kind, joined, now.origins);
-    if (auto written = indexer.write(row, key, *ours, joined, stored); !written) {
-      return written;
-    }
+    TRY(indexer.write(row, key, *ours, joined, stored));
   }
   if (broken && !has_later_rules) {  // these may have made the key an ordinary one
     broken_key_ = std::move(broken);
@@ -363,20 +342,18 @@ StoreResult<bool> read_state_rows(const Snapshot& snapshot, const OriginTable& o
   const bool choose = only != nullptr && !only->numbers.empty();
   bool all = true;
   std::string scratch;
-  const auto read =
-      for_each_row(snapshot, after, [&](std::string_view key, std::string_view value) {
-        if (choose &&
-            !only->numbers.contains(number_of(only->salt, key, value, origins, scratch))) {
-          return true;
-        }
-        all = rows.size() < bytes;
-        if (all) {
-          put_bytes(rows, key);
-          put_bytes(rows, value);
-        }
-        return all;
-      });
-  return read ? StoreResult<bool>(all) : std::unexpected(read.error());
+  TRY(for_each_row(snapshot, after, [&](std::string_view key, std::string_view value) {
+    if (choose && !only->numbers.contains(number_of(only->salt, key, value, origins, scratch))) {
+      return true;
+    }
+    all = rows.size() < bytes;
+    if (all) {
+      put_bytes(rows, key);
+      put_bytes(rows, value);
+    }
+    return all;
+  }));
+  return StoreResult<bool>(all);
 }
 
 std::string_view last_key_of(std::string_view rows) {
@@ -391,11 +368,11 @@ StoreResult<CodedSymbols> code_rows(const Snapshot& snapshot, const OriginTable&
                                     std::uint64_t salt, std::size_t symbols) {
   CodedSymbols coded(symbols);
   std::string scratch;
-  const auto read = for_each_row(snapshot, {}, [&](std::string_view key, std::string_view value) {
+  TRY(for_each_row(snapshot, {}, [&](std::string_view key, std::string_view value) {
     coded.add(number_of(salt, key, value, origins, scratch));
     return true;
-  });
-  return read ? StoreResult<CodedSymbols>(std::move(coded)) : std::unexpected(read.error());
+  }));
+  return StoreResult<CodedSymbols>(std::move(coded));
 }
 
 std::optional<RowNumbers> RowNumbers::decode(std::uint64_t salt, std::string_view bytes) {

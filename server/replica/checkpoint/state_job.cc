@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <utility>
 
+#include "common/try.h"
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/state_comparison.h"
 #include "server/replica/checkpoint/state_copy.h"
@@ -46,11 +47,8 @@ StateJobDone StateJob::run(Store& store) const {
 StoreResult<void> StateJob::copy(Store& store, StateJobDone& done) const {
   done.copy = copy_;
   if (done.copy == nullptr) {
-    auto begun = StateCopy::begin_with(*slice_, store, *place_, journal_, sort_bytes_);
-    if (!begun) {
-      return std::unexpected(begun.error());
-    }
-    done.copy = std::move(*begun);
+    auto begun = TRY(StateCopy::begin_with(*slice_, store, *place_, journal_, sort_bytes_));
+    done.copy = std::move(begun);
   }
   return done.copy->take(slice_->rows, slice_->complete);
 }
@@ -61,15 +59,12 @@ StoreResult<void> StateJob::reconcile(StateJobDone& done) const {
     return std::unexpected(
         StoreError{StoreError::Code::corruption, "coded symbols that do not decode"});
   }
-  const auto wanted = done.comparison->reconcile(salt_, *theirs);
+  const auto wanted = TRY(done.comparison->reconcile(salt_, *theirs));
   if (!wanted) {
-    return std::unexpected(wanted.error());
-  }
-  if (!*wanted) {
     done.symbols = more_symbols(theirs->size(), done.comparison->estimate(), theirs->numbers());
     return {};
   }
-  done.wanted = RowNumbers::encode(**wanted);
+  done.wanted = RowNumbers::encode(*wanted);
   return done.wanted.empty() ? done.comparison->take({}, true) : StoreResult<void>();
 }
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -35,11 +36,8 @@ StoreResult<std::optional<std::string>> StoredBase::get(std::string_view key) co
 }
 
 StoreResult<CellValue> StoredBase::cell(const std::string& key, CellKind kind) const {
-  const auto stored = get(key);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  auto value = *stored ? decode_stored(kind, **stored, origins_) : empty_cell(kind);
+  const auto stored = TRY(get(key));
+  auto value = stored ? decode_stored(kind, *stored, origins_) : empty_cell(kind);
   if (!value) {
     return empty_cell(kind);
   }
@@ -77,11 +75,8 @@ StoreResult<std::optional<CellValue>> StoredBase::read(
   if (change && !change->state.is_partial) {
     return decode_value(*change, origins_);
   }
-  const auto stored = get(encode_cell_key(only_group, {object, name}));
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  return joined(object, name, change, *stored);
+  const auto stored = TRY(get(encode_cell_key(only_group, {object, name})));
+  return joined(object, name, change, stored);
 }
 
 }  // namespace starling::replica

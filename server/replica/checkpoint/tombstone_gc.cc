@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "server/replica/checkpoint/counter_tombstones.h"
 
 namespace starling::replica {
@@ -21,18 +22,16 @@ StoreResult<void> TombstoneGc::find(const std::string& from) {
       break;
     }
     const auto cell = decode_cell_key(key);
-    auto value = cell ? base_.cell(key, cell->cell.kind()) : StoreResult<CellValue>(OriginTotals());
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    if (!cell || !needs_tombstone_row(cell->cell.kind(), *value)) {
+    auto value =
+        TRY(cell ? base_.cell(key, cell->cell.kind()) : StoreResult<CellValue>(OriginTotals()));
+    if (!cell || !needs_tombstone_row(cell->cell.kind(), value)) {
       rows_.erase(rows->key());
       continue;
     }
-    auto* totals = std::get_if<OriginTotals>(&*value);
+    auto* totals = std::get_if<OriginTotals>(&value);
     if (totals == nullptr) {
       any_left_ = true;  // until an entry has deleted it
-      if (std::ranges::all_of(std::get<DottedCell>(*value).siblings(),
+      if (std::ranges::all_of(std::get<DottedCell>(value).siblings(),
                               [&](const Sibling& remove) { return stable_.covers(remove.dot); })) {
         removals_.push_back(*cell);
         listed_bytes += sizeof(CellKey) + key.size();
@@ -42,7 +41,7 @@ StoreResult<void> TombstoneGc::find(const std::string& from) {
     const std::size_t before = totals->parts().size();
     totals->collect(stable_);
     if (totals->parts().size() < before) {
-      found_.push_back({key, cell->cell.kind(), std::move(*value)});
+      found_.push_back({key, cell->cell.kind(), std::move(value)});
     } else {
       any_left_ = true;
     }

@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/sorted_set.h"
@@ -194,20 +195,13 @@ void ConflictFinder::compare(const ObjectKey& object, const VisibleType& shown) 
 
 StoreResult<void> compare_register(const ConflictFinder& finder, const ObjectKey& object,
                                    const CellName& name, const ReadCell& read) {
-  const auto base = read(name);
-  if (!base) {
-    return std::unexpected(base.error());
-  }
+  const auto base = TRY(read(name));
   static const std::optional<CellValue> no_increments = OriginTotals();
   const auto other = increments_of(name);
   const auto increments =
-      other ? read(*other) : StoreResult<std::optional<CellValue>>(no_increments);
-  if (!increments) {
-    return std::unexpected(increments.error());
-  }
-  if (*base && *increments) {
-    finder.compare(object, name, std::get<DottedCell>(**base),
-                   std::get<OriginTotals>(**increments));
+      TRY(other ? read(*other) : StoreResult<std::optional<CellValue>>(no_increments));
+  if (base && increments) {
+    finder.compare(object, name, std::get<DottedCell>(*base), std::get<OriginTotals>(*increments));
   }
   return {};
 }
@@ -220,9 +214,7 @@ StoreResult<void> find_conflicts(const ConflictFinder& finder, const ObjectKey& 
     if (!base_name || (name != *base_name && cells.find(*base_name))) {
       continue;  // it is compared at its register
     }
-    if (auto compared = compare_register(finder, object, *base_name, read); !compared) {
-      return compared;
-    }
+    TRY(compare_register(finder, object, *base_name, read));
   }
   return {};
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
@@ -13,8 +14,8 @@ namespace starling::replica {
 
 StoreResult<void> CellWalk::run(const WalkVisitor& visit) {
   std::int64_t cells = INT64_MAX;
-  const auto walked = run(visit, cells, nullptr);
-  return walked ? StoreResult<void>() : std::unexpected(walked.error());
+  TRY(run(visit, cells, nullptr));
+  return {};
 }
 
 StoreResult<bool> CellWalk::run(const WalkVisitor& visit, std::int64_t& cells, Yielder* turns) {
@@ -26,9 +27,7 @@ StoreResult<bool> CellWalk::run(const WalkVisitor& visit, std::int64_t& cells, Y
     if (stop == Stop::gap) {
       // The rows may all be killed, and then leave no cells to count.
       cells -= is_behind_ && is_empty(value_) ? static_cast<std::int64_t>(fill_cells_) : 0;
-      if (const auto filled = fill(); !filled) {
-        return std::unexpected(filled.error());
-      }
+      TRY(fill());
     }
   }
 }
@@ -147,15 +146,12 @@ StoreResult<void> add_last_on_disk(MemTable& table, const ObjectKey& object, con
                                    const CellName& end, std::size_t count, LastNames& names) {
   const CellName first = std::max(begin, CellName(begin.kind(), names.from));
   const std::string from = encode_cell_key(only_group, {object, first});
-  const auto keys =
-      table.loader().rows()->last_keys(from, encode_cell_key(only_group, {object, end}), count);
-  if (!keys) {
-    return std::unexpected(keys.error());
-  }
-  for (const std::string& key : *keys) {
+  const auto keys = TRY(
+      table.loader().rows()->last_keys(from, encode_cell_key(only_group, {object, end}), count));
+  for (const std::string& key : keys) {
     names.subkeys.push_back(key.substr(from.size() - first.subkey().size()));
   }
-  if (keys->size() == count) {
+  if (keys.size() == count) {
     names.from = names.subkeys.back();
   }
   std::erase_if(names.subkeys, [&](const std::string& subkey) { return subkey < names.from; });
@@ -188,18 +184,13 @@ StoreResult<std::optional<std::string>> walk_back(MemTable& table, const ObjectK
   }
   LastNames names = last_in_memory(table, (*entry)->cells, begin, end, count);
   if (names.has_gap && !table.generations().are_stored_registers_killed(object)) {
-    if (const auto added = add_last_on_disk(table, object, begin, end, count, names); !added) {
-      return std::unexpected(added.error());
-    }
+    TRY(add_last_on_disk(table, object, begin, end, count, names));
   }
   CellValue value;
   for (const std::string& subkey : names.subkeys) {
     const CellName name(kind, subkey);
-    const auto cell = table.cell(object, name);
-    if (!cell) {
-      return std::unexpected(cell.error());
-    }
-    decode_value(*cell, table.origins(), value);
+    const auto cell = TRY(table.cell(object, name));
+    decode_value(cell, table.origins(), value);
     if (is_present(value) && visit(name, value) == WalkOn::stop) {
       return std::nullopt;
     }

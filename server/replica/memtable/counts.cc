@@ -1,5 +1,6 @@
 #include "server/replica/memtable/counts.h"
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 
@@ -121,19 +122,13 @@ std::int64_t decode_key_count(const std::optional<std::string>& bytes) {
 
 // A new node has no derived rows before its first checkpoint, and needs none.
 StoreResult<std::optional<std::int64_t>> keys_on_disk(const Snapshot& snapshot, std::uint8_t db) {
-  const auto version = snapshot.get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
-  if (*version != derived_version) {
+  const auto version = TRY(snapshot.get(derived_version_key()));
+  if (version != derived_version) {
     const auto cells = snapshot.scan({}, meta_prefix);
     return cells->valid() || !cells->status() ? std::nullopt : std::optional<std::int64_t>(0);
   }
-  const auto row = snapshot.get(key_count_key(db));
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  return decode_key_count(*row);
+  const auto row = TRY(snapshot.get(key_count_key(db)));
+  return decode_key_count(row);
 }
 
 StoreResult<bool> has_stored_text(const Snapshot& snapshot, const ObjectKey& object) {

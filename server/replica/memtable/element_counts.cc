@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
@@ -134,12 +135,8 @@ void ElementCounts::catch_up(const ObjectKey& object) {
 }
 
 StoreResult<Counts> ElementCounts::count_anew(const ObjectKey& object) {
-  const auto counted =
-      table_.backfills().run(object, Backfill::Kind::counts, nullptr,
-                             [this](BackfillStep& step) { return count_some(step); });
-  if (!counted) {
-    return std::unexpected(counted.error());
-  }
+  TRY(table_.backfills().run(object, Backfill::Kind::counts, nullptr,
+                             [this](BackfillStep& step) { return count_some(step); }));
   return *table_.hold(object).cells.directory().counts;
 }
 
@@ -161,9 +158,7 @@ StoreResult<bool> ElementCounts::count_some(BackfillStep& step) {
   drop_void_recount(entry, table_.generations().first_missing_in(*state));
   if (recount_of(entry.cells) == nullptr &&
       !table_.generations().has_range_tombstone(step.object)) {
-    if (const auto begun = begin_at_row(entry, *state); !begun) {
-      return std::unexpected(begun.error());
-    }
+    TRY(begin_at_row(entry, *state));
   }
   Recount* const recount = recount_of(entry.cells);
   for (RowLookups rows(*state, step.object);
@@ -171,15 +166,10 @@ StoreResult<bool> ElementCounts::count_some(BackfillStep& step) {
     if (step.cells <= 0) {
       return false;
     }
-    if (const auto counted = count_next(entry, *recount, rows); !counted) {
-      return std::unexpected(counted.error());
-    }
+    TRY(count_next(entry, *recount, rows));
   }
-  const auto counts = recount != nullptr ? recount->counts : walk(step.object);
-  if (!counts) {
-    return std::unexpected(counts.error());
-  }
-  finish(step.object, *counts);
+  const auto counts = TRY(recount != nullptr ? recount->counts : walk(step.object));
+  finish(step.object, counts);
   return true;
 }
 
@@ -238,23 +228,17 @@ StoreResult<void> ElementCounts::count_cell(ObjectEntry& entry, const CellName& 
     return row ? table_.loader().take_row(entry, half, *row) : std::unexpected(row.error());
   };
   if (counted == Presence::unknown || entry.cells.find(name).state.is_partial) {
-    const auto base = stored(name);
-    if (!base) {
-      return std::unexpected(base.error());
-    }
-    counted = counted == Presence::unknown ? *base : counted;
+    const auto base = TRY(stored(name));
+    counted = counted == Presence::unknown ? base : counted;
   }
   const Presence now = entry.cells.find(name).presence();
   if (now == counted) {
     return {};
   }
   const Presence known = counted_twin(entry.cells, name);
-  const auto twin = known == Presence::unknown ? stored(twin_of(name)) : known;
-  if (!twin) {
-    return std::unexpected(twin.error());
-  }
+  const auto twin = TRY(known == Presence::unknown ? stored(twin_of(name)) : known);
   recount_of(entry.cells)
-      ->counts.add(name.kind(), change_of(counted, now), *twin == Presence::present);
+      ->counts.add(name.kind(), change_of(counted, now), twin == Presence::present);
   return {};
 }
 
@@ -271,9 +255,8 @@ StoreResult<Counts> ElementCounts::walk(const ObjectKey& object) {
     counts->add(name.kind(), is_present(value) ? 1 : 0, twin->state.is_visible);
     return MemTable::Walk::on;
   };
-  const auto walked =
-      table_.for_each(object, CellName::first_at(CellKind::set_element), CellKind{0xFF}, count);
-  return walked ? counts : std::unexpected(walked.error());
+  TRY(table_.for_each(object, CellName::first_at(CellKind::set_element), CellKind{0xFF}, count));
+  return counts;
 }
 
 }  // namespace starling::replica

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/counts.h"
@@ -70,17 +71,12 @@ StoreResult<std::vector<ExpiryQueue::DueKey>> ExpiryQueue::take_due(std::int64_t
     return due;
   }
   const auto snapshot = store_.snapshot();
-  const auto version = snapshot->get(derived_version_key());
-  if (!version) {
-    return std::unexpected(version.error());
-  }
+  const auto version = TRY(snapshot->get(derived_version_key()));
   for (RowCursor& cursor : cursors_) {
-    if (*version != derived_version) {
+    if (version != derived_version) {
       cursor.next.reset();  // the next checkpoint derives the index anew
     } else if (has_rows(cursor)) {
-      if (auto taken = take_rows(*snapshot, cursor, now_ms, count, due); !taken) {
-        return std::unexpected(taken.error());
-      }
+      TRY(take_rows(*snapshot, cursor, now_ms, count, due));
     }
   }
   return due;
@@ -152,9 +148,7 @@ StoreResult<std::vector<ObjectKey>> ExpiryQueue::sample(std::uint8_t db,
     }
     rows->next();
   }
-  if (const auto status = rows->status(); !status) {
-    return std::unexpected(status.error());
-  }
+  TRY(rows->status());
   return keys;
 }
 

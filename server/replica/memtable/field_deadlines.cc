@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -70,20 +71,14 @@ std::optional<std::int64_t> FieldDeadlines::end_of(const CellValue& deadline) co
 
 StoreResult<std::optional<std::int64_t>> FieldDeadlines::first_end(const ObjectKey& hash,
                                                                    std::int64_t from_ms) {
-  const auto cached = get(hash);
-  if (!cached) {
-    return std::unexpected(cached.error());
-  }
-  return (*cached)->index.first(from_ms);
+  const auto cached = TRY(get(hash));
+  return cached->index.first(from_ms);
 }
 
 StoreResult<FieldDeadlines::Outline> FieldDeadlines::outline(const ObjectKey& hash,
                                                              std::int64_t now_ms) {
-  const auto cached = get(hash);
-  if (!cached) {
-    return std::unexpected(cached.error());
-  }
-  const FieldDeadlineIndex& index = (*cached)->index;
+  const auto cached = TRY(get(hash));
+  const FieldDeadlineIndex& index = cached->index;
   return Outline{index.reaches(now_ms) ? index.size() : UINT64_MAX, index.last()};
 }
 
@@ -156,11 +151,8 @@ void FieldDeadlines::account(Cached& cached) {
 
 StoreResult<void> FieldDeadlines::look_up(const ObjectKey& hash, FieldDeadlineIndex& index,
                                           const std::string& field) {
-  const auto deadline = cells_.read(hash, {CellKind::field_deadline, field});
-  if (!deadline) {
-    return std::unexpected(deadline.error());
-  }
-  index.set(field, end_of(**deadline));
+  const auto deadline = TRY(cells_.read(hash, {CellKind::field_deadline, field}));
+  index.set(field, end_of(*deadline));
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/try.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/memtable/merged_cells.h"
@@ -111,13 +112,9 @@ void KeyCounts::unfreeze(const Generation& frozen) {
 
 StoreResult<std::int64_t> KeyCounts::exact(std::uint8_t db) {
   if (!keys_below_.contains(db)) {
-    if (auto counted = know_keys_below(db); !counted) {
-      return std::unexpected(counted.error());
-    }
+    TRY(know_keys_below(db));
   }
-  if (auto settled = settle_existence(db); !settled) {
-    return std::unexpected(settled.error());
-  }
+  TRY(settle_existence(db));
   return keys_below_.at(db) + live_.keys[db].sum;
 }
 
@@ -127,40 +124,29 @@ StoreResult<KeyCounts::Estimate> KeyCounts::estimate(std::uint8_t db) {
   if (const auto below = keys_below_.find(db); below != keys_below_.end()) {
     return Estimate{below->second + keys.sum, keys.open.size()};
   }
-  const auto below = count_keys_below(db, false);
+  const auto below = TRY(count_keys_below(db, false));
   if (!below) {
-    return std::unexpected(below.error());
-  }
-  if (!*below) {
     return walk_keys(db, sample);
   }
   FrozenMemTable* const frozen = generations_.frozen();
   const std::size_t older = frozen != nullptr ? frozen->changes.keys[db].open.size() : 0;
-  return Estimate{**below + keys.sum, keys.open.size() + older};
+  return Estimate{*below + keys.sum, keys.open.size() + older};
 }
 
 StoreResult<std::int64_t> KeyCounts::stored(std::uint8_t db) const {
-  const auto row = table_.store().get(key_count_key(db));
-  return row ? StoreResult<std::int64_t>(decode_key_count(*row)) : std::unexpected(row.error());
+  const auto row = TRY(table_.store().get(key_count_key(db)));
+  return StoreResult<std::int64_t>(decode_key_count(row));
 }
 
 StoreResult<void> KeyCounts::know_keys_below(std::uint8_t db) {
-  const auto below = count_keys_below(db, true);
-  if (!below) {
-    return std::unexpected(below.error());
-  }
-  if (*below) {
-    keys_below_[db] = **below;
+  const auto below = TRY(count_keys_below(db, true));
+  if (below) {
+    keys_below_[db] = *below;
     return {};
   }
-  if (auto settled = settle_existence(db); !settled) {
-    return settled;
-  }
-  const auto all = walk_keys(db, SIZE_MAX);
-  if (!all) {
-    return std::unexpected(all.error());
-  }
-  keys_below_[db] = all->keys - live_.keys[db].sum;
+  TRY(settle_existence(db));
+  const auto all = TRY(walk_keys(db, SIZE_MAX));
+  keys_below_[db] = all.keys - live_.keys[db].sum;
   return {};
 }
 
@@ -169,10 +155,7 @@ StoreResult<void> KeyCounts::know_keys_below(std::uint8_t db) {
 // nullopt: only a walk can tell.
 StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_t db, bool looks) {
   const auto snapshot = table_.store().snapshot();
-  const auto stored = keys_on_disk(*snapshot, db);
-  if (!stored) {
-    return std::unexpected(stored.error());
-  }
+  const auto stored = TRY(keys_on_disk(*snapshot, db));
   // The checkpoint may be ingested before the main thread is told. Then the row already includes
   // the frozen generation.
   FrozenMemTable* const frozen = generations_.frozen();
@@ -180,10 +163,10 @@ StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_
   const bool emptied = is_frozen && frozen->changes.keys[db].emptied;
   const bool lost_some_keys = tombstones_.any_wide_over(db) ||
                               (is_frozen && !emptied && frozen->tombstones.any_wide_over(db));
-  if (lost_some_keys || (!emptied && !*stored)) {
+  if (lost_some_keys || (!emptied && !stored)) {
     return std::nullopt;
   }
-  std::int64_t count = emptied ? 0 : **stored;
+  std::int64_t count = emptied ? 0 : *stored;
   if (!is_frozen) {
     return count;
   }
@@ -198,14 +181,11 @@ StoreResult<std::optional<std::int64_t>> KeyCounts::count_keys_below(std::uint8_
     if (!open->existence_is_open()) {
       continue;
     }
-    const auto looked = existence_below(*open, *snapshot, *rows);
-    if (!looked) {
-      return std::unexpected(looked.error());
-    }
-    const bool existed = open->existed == Presence::unknown ? looked->on_disk && !emptied
+    const auto looked = TRY(existence_below(*open, *snapshot, *rows));
+    const bool existed = open->existed == Presence::unknown ? looked.on_disk && !emptied
                                                             : open->existed == Presence::present;
     const bool exists =
-        open->exists == Presence::unknown ? looked->now : open->exists == Presence::present;
+        open->exists == Presence::unknown ? looked.now : open->exists == Presence::present;
     count += (exists ? 1 : 0) - (existed ? 1 : 0);
   }
   return count;
@@ -222,11 +202,8 @@ StoreResult<KeyCounts::Estimate> KeyCounts::walk_keys(std::uint8_t db, std::size
       continue;
     }
     ExistsFinder finder;
-    const auto seen = walk.cells(
-        [&](const CellName& name, const CellValue& value) { return finder.see(name, value); });
-    if (!seen) {
-      return std::unexpected(seen.error());
-    }
+    TRY(walk.cells(
+        [&](const CellName& name, const CellValue& value) { return finder.see(name, value); }));
     found.keys += finder.exists() ? 1 : 0;
   }
   if (!walk.status()) {
@@ -257,22 +234,16 @@ StoreResult<void> KeyCounts::settle_existence(std::uint8_t db) {
     Presence existed = dirty->existed;
     Presence exists = dirty->exists;
     if (exists == Presence::unknown) {
-      const auto looked = table_.exists(dirty->entry->object());
-      if (!looked) {
-        return std::unexpected(looked.error());
-      }
-      exists = presence(*looked);
+      const auto looked = TRY(table_.exists(dirty->entry->object()));
+      exists = presence(looked);
     }
     if (existed == Presence::unknown && is_counted_now) {
       existed = exists;
     } else if (existed == Presence::unknown && is_known && below->second == 0) {
       existed = Presence::absent;
     } else if (existed == Presence::unknown) {
-      const auto looked = existence_below(*dirty, *snapshot, *rows);
-      if (!looked) {
-        return std::unexpected(looked.error());
-      }
-      existed = presence(looked->now);
+      const auto looked = TRY(existence_below(*dirty, *snapshot, *rows));
+      existed = presence(looked.now);
     }
     live_.note_existence(*dirty, existed, exists);
   }
@@ -291,20 +262,16 @@ StoreResult<Existence> KeyCounts::existence_below(const ObjectChanges& dirty,
   const ObjectEntry& entry = *dirty.entry;
   const ObjectKey object = entry.object();
   if (dirty.is_blind && dirty.exists != Presence::unknown) {
-    const auto has_text = has_stored_text(snapshot, object);
-    return has_text ? StoreResult<Existence>({*has_text, *has_text})
-                    : std::unexpected(has_text.error());
+    const auto has_text = TRY(has_stored_text(snapshot, object));
+    return StoreResult<Existence>({has_text, has_text});
   }
   const auto join = [&](const MergedCell& cell) -> StoreResult<std::optional<CellValue>> {
     const CellKind kind = cell.name->kind();
     CellDelta joined = cell.change ? decode_delta(*cell.change, table_.origins()) : CellDelta(kind);
     if (!joined.is_whole()) {
       auto base =
-          cell.stored ? table_.loader().decode(object, kind, *cell.stored) : empty_cell(kind);
-      if (!base) {
-        return std::unexpected(base.error());
-      }
-      joined.join_onto(CellDelta::whole(std::move(*base)));
+          TRY(cell.stored ? table_.loader().decode(object, kind, *cell.stored) : empty_cell(kind));
+      joined.join_onto(CellDelta::whole(std::move(base)));
     }
     const auto kill = [&](const VersionVector& killed) { joined.kill(killed); };
     if (const FrozenMemTable* const frozen = generations_.frozen()) {

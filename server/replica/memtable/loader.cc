@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "common/try.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/memtable/row_merge.h"
@@ -35,18 +36,15 @@ StoreResult<bool> merge_rows(RowIterator& rows, bool only_totals, RowMerge& merg
       rows.seek(encode_cell_key(only_group, {key->object, next_totals(key->cell.kind())}));
       continue;
     }
-    const auto added = merge.add(key->cell, rows.value());
-    if (!added) {
-      return std::unexpected(added.error());
-    }
+    const auto added = TRY(merge.add(key->cell, rows.value()));
     bytes += rows.key().size() + rows.value().size();
-    if (*added == Presence::unknown || bytes > max_bytes) {
+    if (added == Presence::unknown || bytes > max_bytes) {
       return false;
     }
     rows.next();
   }
-  const auto status = rows.status();
-  return status ? StoreResult<bool>(true) : std::unexpected(status.error());
+  TRY(rows.status());
+  return StoreResult<bool>(true);
 }
 
 }  // namespace
@@ -111,19 +109,16 @@ void Loader::load_start_of_each_kind(ObjectEntry& entry) {
 StoreResult<void> Loader::load_text(ObjectEntry& entry) {
   RowMerge merge(table_, entry, object_start());
   const CellName text(CellKind::string_register, {});
-  const auto stored = row(merge.object(), text);
-  const auto added = stored ? merge.add(text, *stored) : std::unexpected(stored.error());
-  if (!added) {
-    return std::unexpected(added.error());
-  }
+  const auto stored = TRY(row(merge.object(), text));
+  TRY(merge.add(text, stored));
   merge.finish(std::nullopt);
   return {};
 }
 
 StoreResult<void> Loader::load_unless_large(ObjectEntry& entry) {
   if (table_.generations().are_stored_registers_killed(entry.object())) {
-    const auto last = fill(entry, object_start(), std::nullopt, table_.limits().whole_object_rows);
-    return last ? StoreResult<void>() : std::unexpected(last.error());
+    TRY(fill(entry, object_start(), std::nullopt, table_.limits().whole_object_rows));
+    return {};
   }
   RowMerge merge(table_, entry, object_start());
   StoreResult<Presence> added;
@@ -206,11 +201,8 @@ StoreResult<std::optional<std::string>> Loader::row(const ObjectKey& object,
 }
 
 StoreResult<CellView> Loader::look_up(ObjectEntry& entry, const CellName& name) {
-  const auto stored = row(entry.object(), name);
-  const auto taken = stored ? take_row(entry, name, *stored) : std::unexpected(stored.error());
-  if (!taken) {
-    return std::unexpected(taken.error());
-  }
+  const auto stored = TRY(row(entry.object(), name));
+  TRY(take_row(entry, name, stored));
   return entry.cells.find(name);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/deadline.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/memtable/visibility.h"
@@ -104,33 +105,24 @@ StoreResult<CellView> MemTable::cell(ObjectEntry& entry, const CellName& name) {
 }
 
 StoreResult<CellView> MemTable::cell(const ObjectKey& object, const CellName& name) {
-  const auto entry = load(object);
-  if (!entry) {
-    return std::unexpected(entry.error());
-  }
-  return *entry != nullptr ? cell(**entry, name) : CellView{name.order()};
+  const auto entry = TRY(load(object));
+  return entry != nullptr ? cell(*entry, name) : CellView{name.order()};
 }
 
 StoreResult<const CellValue*> MemTable::read(const ObjectKey& object, const CellName& name) {
-  const auto found = cell(object, name);
-  if (!found) {
-    return std::unexpected(found.error());
-  }
-  if (found->is_empty()) {
+  const auto found = TRY(cell(object, name));
+  if (found.is_empty()) {
     return &empty_cell(name.kind());
   }
-  decode_value(*found, origins_, decoded_);
+  decode_value(found, origins_, decoded_);
   return &decoded_;
 }
 
 // ---------------------------------------------------------------- keys
 
 StoreResult<Counts> MemTable::counts(const ObjectKey& object) {
-  const auto entry = load(object);
-  if (!entry) {
-    return std::unexpected(entry.error());
-  }
-  return *entry != nullptr ? element_counts_.of(**entry) : Counts();
+  const auto entry = TRY(load(object));
+  return entry != nullptr ? element_counts_.of(*entry) : Counts();
 }
 
 std::uint16_t MemTable::types_with_items(const Counts& counts) {
@@ -184,28 +176,20 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
          {CellKind::deadline, CellKind::string_register, CellKind::string_totals,
           CellKind::hyperloglog_root, CellKind::bitmap_root, CellKind::json_root,
           CellKind::mv_register, CellKind::flag, CellKind::dw_flag}) {
-      if (const auto whole = cell(entry, {kind, {}}); !whole) {
-        return std::unexpected(whole.error());
-      }
+      TRY(cell(entry, {kind, {}}));
     }
   }
   Look look;
   bool has_cold_fields = false;
   if (look_at_single_cells(entry.cells, look) || !is_complete) {
-    const auto counts = element_counts_.of(entry);
-    if (!counts) {
-      return std::unexpected(counts.error());
-    }
-    look.types |= types_with_items(*counts);
-    look.list_elements = counts->list_elements;
-    has_cold_fields = !is_complete && counts->fields > 0;
+    const auto counts = TRY(element_counts_.of(entry));
+    look.types |= types_with_items(counts);
+    look.list_elements = counts.list_elements;
+    has_cold_fields = !is_complete && counts.fields > 0;
   }
   if (look.first_field_ends || has_cold_fields) {
-    const auto first = indexes_.field_deadlines.first_end(object);
-    if (!first) {
-      return std::unexpected(first.error());
-    }
-    look.first_field_ends = *first ? *first : look.first_field_ends;
+    const auto first = TRY(indexes_.field_deadlines.first_end(object));
+    look.first_field_ends = first ? first : look.first_field_ends;
   }
   return look;
 }
@@ -215,27 +199,22 @@ StoreResult<bool> MemTable::exists(const ObjectKey& object) {
     return known == Presence::present;
   }
   ExistsFinder finder;
-  const auto walked = CellWalk(*this, object, CellName::first_at(CellKind{0}), CellKind{0xFF})
-                          .run([&](const CellName& name, const CellValue& value) {
-                            return finder.see(name, value);
-                          });
-  return walked ? StoreResult<bool>(finder.exists()) : std::unexpected(walked.error());
+  TRY(CellWalk(*this, object, CellName::first_at(CellKind{0}), CellKind{0xFF})
+          .run([&](const CellName& name, const CellValue& value) {
+            return finder.see(name, value);
+          }));
+  return StoreResult<bool>(finder.exists());
 }
 
 // ---------------------------------------------------------------- walks
 
 StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& first, CellKind last,
                                      const Visit& visit, Yielder* turns) {
-  if (const auto loaded = load(object); !loaded) {
-    return std::unexpected(loaded.error());
-  }
+  TRY(load(object));
   CellWalk walk(*this, object, first, last);
   for (std::int64_t cells = INT64_MAX;;) {
-    const auto is_done = walk.run(visit, cells, turns);
-    if (!is_done) {
-      return std::unexpected(is_done.error());
-    }
-    if (*is_done) {
+    const auto is_done = TRY(walk.run(visit, cells, turns));
+    if (is_done) {
       return {};
     }
     if (!turns->yield()) {
@@ -246,18 +225,14 @@ StoreResult<void> MemTable::for_each(const ObjectKey& object, const CellName& fi
 
 StoreResult<void> MemTable::for_each_with_prefix(const ObjectKey& object, CellKind kind,
                                                  std::string_view prefix, const Visit& visit) {
-  if (const auto loaded = load(object); !loaded) {
-    return std::unexpected(loaded.error());
-  }
+  TRY(load(object));
   return CellWalk(*this, object, kind, prefix).run(visit);
 }
 
 StoreResult<bool> MemTable::for_each_within(const ObjectKey& object, const CellName& first,
                                             CellKind last, const Visit& visit,
                                             std::int64_t max_count) {
-  if (const auto loaded = load(object); !loaded) {
-    return std::unexpected(loaded.error());
-  }
+  TRY(load(object));
   return CellWalk(*this, object, first, last).run(visit, max_count, nullptr);
 }
 
@@ -267,9 +242,7 @@ StoreResult<bool> MemTable::for_next(BackfillStep& step, std::optional<CellCurso
   if (!cursor) {
     return true;
   }
-  if (const auto loaded = load(step.object); !loaded) {
-    return std::unexpected(loaded.error());
-  }
+  TRY(load(step.object));
   CellWalk walk(*this, step.object, cursor->seen.value_or(CellName::first_at(cursor->kind)),
                 cursor->kind, cursor->seen.has_value());
   const auto visit_all = [&](const CellName& name, const CellValue& value) {

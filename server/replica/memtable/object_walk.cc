@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/base/row_keys.h"
 
@@ -147,12 +148,9 @@ StoreResult<void> ObjectWalk::stored_cells(const MemTable::Visit& visit) {
     if (!key) {
       return std::unexpected(damaged_row());
     }
-    auto value = memtable_.loader().decode(key->object, key->cell.kind(), rows_->value());
-    if (!value) {
-      return std::unexpected(value.error());
-    }
-    memtable_.generations().apply_tombstones(key->object, *value);
-    const MemTable::Walk walk = is_empty(*value) ? MemTable::Walk::on : visit(key->cell, *value);
+    auto value = TRY(memtable_.loader().decode(key->object, key->cell.kind(), rows_->value()));
+    memtable_.generations().apply_tombstones(key->object, value);
+    const MemTable::Walk walk = is_empty(value) ? MemTable::Walk::on : visit(key->cell, value);
     if (walk == MemTable::Walk::stop) {
       break;
     }

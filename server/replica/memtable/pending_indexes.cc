@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -77,24 +78,18 @@ StoreResult<const PendingIndex*> PendingIndexes::get(const ObjectKey& stream, Yi
     cached = &add(stream, {});
     cached->unread = {CellKind::stream_state};
   }
-  const auto updated = update(*cached, turns, [this](Cached& one, BackfillStep& step) {
+  TRY(update(*cached, turns, [this](Cached& one, BackfillStep& step) {
     return cells_.for_next(step, one.unread, [&](const CellName& name, const CellValue& value) {
       one.index.set(name.subkey(), value);
     });
-  });
-  if (!updated) {
-    return std::unexpected(updated.error());
-  }
+  }));
   return &cached->index;
 }
 
 StoreResult<void> PendingIndexes::look_up(const ObjectKey& stream, PendingIndex& index,
                                           const std::string& subkey) {
-  const auto value = cells_.read(stream, {CellKind::stream_state, subkey});
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  index.set(subkey, **value);
+  const auto value = TRY(cells_.read(stream, {CellKind::stream_state, subkey}));
+  index.set(subkey, *value);
   return {};
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -48,23 +49,17 @@ StoreResult<PositionIndex*> PositionIndexes::get(const ObjectKey& object, const 
                                                  Yielder* turns) {
   Cached* cached = find(object);
   if (cached == nullptr) {
-    const auto counts = cells_.counts(object);
-    if (!counts) {
-      return std::unexpected(counts.error());
-    }
+    const auto counts = TRY(cells_.counts(object));
     cached = &add(object, {});
-    if (counts->list_elements > 0) {
+    if (counts.list_elements > 0) {
       cached->index.open_gap();
     }
   }
   // A pending removal shortens a known part, so the index may fall short of `reach` once.
   while (!cached->pending.empty() || !reaches(cached->index, reach)) {
-    const auto updated = update(*cached, turns, [this, reach](Cached& one, BackfillStep& step) {
+    TRY(update(*cached, turns, [this, reach](Cached& one, BackfillStep& step) {
       return extend(one.index, reach, step);
-    });
-    if (!updated) {
-      return std::unexpected(updated.error());
-    }
+    }));
   }
   weigh(*cached);
   use(*cached, turns != nullptr);
@@ -74,11 +69,8 @@ StoreResult<PositionIndex*> PositionIndexes::get(const ObjectKey& object, const 
 StoreResult<bool> PositionIndexes::extend(PositionIndex& index, const ListReach& reach,
                                           BackfillStep& step) {
   for (; !reaches(index, reach) && step.cells > 0; step.cells -= std::int64_t{batch}) {
-    const auto read = index.from_left() < reach.left ? read_on(step.object, index)
-                                                     : read_back(step.object, index);
-    if (!read) {
-      return std::unexpected(read.error());
-    }
+    TRY(index.from_left() < reach.left ? read_on(step.object, index)
+                                       : read_back(step.object, index));
   }
   return reaches(index, reach);
 }
@@ -92,19 +84,16 @@ StoreResult<void> PositionIndexes::read_on(const ObjectKey& object, PositionInde
   const CellName first = list_cell(
       std::max(gap.after.empty() ? "" : gap.after + '\0', bounds != nullptr ? bounds->first : ""));
   std::vector<std::string> positions;
-  const auto walked = cells_.for_each(object, first, first.kind(),
-                                      [&](const CellName& name, const CellValue& value) {
-                                        if (!gap.before.empty() && name.subkey() >= gap.before) {
-                                          return Walk::stop;
-                                        }
-                                        if (is_present(value)) {
-                                          positions.emplace_back(name.subkey());
-                                        }
-                                        return positions.size() < batch ? Walk::on : Walk::stop;
-                                      });
-  if (!walked) {
-    return walked;
-  }
+  TRY(cells_.for_each(object, first, first.kind(),
+                      [&](const CellName& name, const CellValue& value) {
+                        if (!gap.before.empty() && name.subkey() >= gap.before) {
+                          return Walk::stop;
+                        }
+                        if (is_present(value)) {
+                          positions.emplace_back(name.subkey());
+                        }
+                        return positions.size() < batch ? Walk::on : Walk::stop;
+                      }));
   if (positions.size() < batch) {
     index.close_gap();
   } else {
@@ -121,21 +110,18 @@ StoreResult<void> PositionIndexes::read_on(const ObjectKey& object, PositionInde
 StoreResult<void> PositionIndexes::read_back(const ObjectKey& object, PositionIndex& index) {
   const PositionIndex::Gap gap = index.gap();
   std::vector<std::string> positions;
-  const auto rest = walk_back(cells_, object, CellKind::list_element, gap.before, batch,
-                              [&](const CellName& name, const CellValue&) {
-                                if (name.subkey() <= gap.after) {
-                                  return Walk::stop;
-                                }
-                                positions.emplace_back(name.subkey());
-                                return Walk::on;
-                              });
-  if (!rest) {
-    return std::unexpected(rest.error());
-  }
-  if (!*rest || **rest <= gap.after) {
+  const auto rest = TRY(walk_back(cells_, object, CellKind::list_element, gap.before, batch,
+                                  [&](const CellName& name, const CellValue&) {
+                                    if (name.subkey() <= gap.after) {
+                                      return Walk::stop;
+                                    }
+                                    positions.emplace_back(name.subkey());
+                                    return Walk::on;
+                                  }));
+  if (!rest || *rest <= gap.after) {
     index.close_gap();
   } else {
-    index.know_right(**rest);
+    index.know_right(*rest);
   }
   for (const std::string& position : positions) {
     index.put(position, true);
@@ -163,11 +149,8 @@ void PositionIndexes::note_change(const CellKey& key, Presence now) {
 
 StoreResult<void> PositionIndexes::look_up(const ObjectKey& object, PositionIndex& index,
                                            const std::string& position) {
-  const auto value = cells_.read(object, list_cell(position));
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  index.put(position, is_present(**value));
+  const auto value = TRY(cells_.read(object, list_cell(position)));
+  index.put(position, is_present(*value));
   return {};
 }
 

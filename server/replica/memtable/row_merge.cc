@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/memtable.h"
 
@@ -51,17 +52,14 @@ StoreResult<RowMerge::Base> RowMerge::base_of(CellKind kind, std::string_view ro
   if (!has_tombstone_ && only_sibling(kind, row, table_.origins())) {
     return Base{row, Presence::present};
   }
-  auto value = table_.loader().decode(object_, kind, row);
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  table_.generations().apply_tombstones(object_, *value);
-  if (is_empty(*value)) {
+  auto value = TRY(table_.loader().decode(object_, kind, row));
+  table_.generations().apply_tombstones(object_, value);
+  if (is_empty(value)) {
     table_.checkpoints().note_dead_cell();
     return no_row;
   }
-  survivors_ = encode_stored(kind, *value, table_.origins());
-  return Base{survivors_, presence_of(*value)};
+  survivors_ = encode_stored(kind, value, table_.origins());
+  return Base{survivors_, presence_of(value)};
 }
 
 // These cells have no row. Returns false if the merge has ended.

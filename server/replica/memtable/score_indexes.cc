@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "crdt/sorted_set.h"
 #include "server/replica/memtable/memtable.h"
@@ -166,16 +167,10 @@ CellView ScoreIndexes::twin_in_memory(const ObjectKey& object, const CellName& n
 
 StoreResult<void> ScoreIndexes::look_up(const ObjectKey& object, ScoreIndexState& index,
                                         const std::string& member) {
-  const auto read_base = cells_.read(object, {CellKind::scored_member, member});
-  if (!read_base) {
-    return std::unexpected(read_base.error());
-  }
-  const CellValue base = **read_base;
-  const auto increments = cells_.read(object, {CellKind::scored_totals, member});
-  if (!increments) {
-    return std::unexpected(increments.error());
-  }
-  set_score(index.scores, member, base, **increments);
+  const auto read_base = TRY(cells_.read(object, {CellKind::scored_member, member}));
+  const CellValue base = *read_base;
+  const auto increments = TRY(cells_.read(object, {CellKind::scored_totals, member}));
+  set_score(index.scores, member, base, *increments);
   return {};
 }
 

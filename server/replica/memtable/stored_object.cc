@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/deadlines.h"
@@ -26,40 +27,31 @@ StoreResult<StoredCell> checked_cell(std::string_view name, std::string_view sto
 }
 
 StoreResult<StoredShape> load_key_row(std::string_view value, const CellVisitor& visit) {
-  const auto row = KeyRow::decode(value);
-  if (!row) {
-    return std::unexpected(row.error());
-  }
-  for (KeyRowCells cells(row->cells); cells.valid(); cells.next()) {
-    const auto cell = checked_cell(cells.name(), cells.stored());
-    if (!cell) {
-      return std::unexpected(cell.error());
-    }
-    if (!visit(*cell)) {
+  const auto row = TRY(KeyRow::decode(value));
+  for (KeyRowCells cells(row.cells); cells.valid(); cells.next()) {
+    const auto cell = TRY(checked_cell(cells.name(), cells.stored()));
+    if (!visit(cell)) {
       break;
     }
   }
-  return StoredShape{StoredShape::Form::key_row, row->index_ms};
+  return StoredShape{StoredShape::Form::key_row, row.index_ms};
 }
 
 StoreResult<StoredShape> load_cell_rows(RowIterator& rows, std::size_t prefix_size,
                                         const CellVisitor& visit) {
   StoredShape shape = StoredShape::absent();
   for (; rows.valid(); rows.next()) {
-    const auto cell = checked_cell(rows.key().substr(prefix_size), rows.value());
-    if (!cell) {
-      return std::unexpected(cell.error());
-    }
+    const auto cell = TRY(checked_cell(rows.key().substr(prefix_size), rows.value()));
     shape.form = StoredShape::Form::cell_rows;
-    if (cell->kind == CellKind::deadline && cell->subkey.empty()) {
-      shape.index_ms = plain_index_time(cell->stored).value_or(StoredShape::unknown_ms);
+    if (cell.kind == CellKind::deadline && cell.subkey.empty()) {
+      shape.index_ms = plain_index_time(cell.stored).value_or(StoredShape::unknown_ms);
     }
-    if (!visit(*cell)) {
-      return cell->kind < CellKind::deadline ? StoredShape{shape.form} : shape;
+    if (!visit(cell)) {
+      return cell.kind < CellKind::deadline ? StoredShape{shape.form} : shape;
     }
   }
-  const auto status = rows.status();
-  return status ? StoreResult<StoredShape>(shape) : std::unexpected(status.error());
+  TRY(rows.status());
+  return StoreResult<StoredShape>(shape);
 }
 
 }  // namespace

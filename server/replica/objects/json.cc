@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "common/try.h"
+
 namespace starling::replica {
 namespace {
 
@@ -66,15 +68,12 @@ void JsonCells::empty(std::span<const json::Id> containers) {
 }
 
 std::expected<void, json::EditError> write_edits(Object& object, json::Editor& editor) {
-  const auto changes = editor.finish();
-  if (!changes) {
-    return std::unexpected(changes.error());
-  }
-  if (!changes->empty()) {
+  const auto changes = TRY(editor.finish());
+  if (!changes.empty()) {
     JsonCells cells(object);
     object.transaction().keep_in_one_entry([&] {
       object.create(ObjectType::json);  // removes a deadline that the key has outlived
-      cells.write(*changes);
+      cells.write(changes);
     });
     cells.empty(editor.containers_to_empty());
   }
@@ -86,11 +85,8 @@ std::expected<void, json::EditError> set_document(Object& object, const json::Va
   json::Reader reader(cells);
   json::Editor editor = cells.editor(reader);
   editor.create(value);
-  const auto changes = editor.finish();
-  if (!changes) {
-    return std::unexpected(changes.error());
-  }
-  object.replace_keeping_ttl(ObjectType::json, [&] { cells.write(*changes); });
+  const auto changes = TRY(editor.finish());
+  object.replace_keeping_ttl(ObjectType::json, [&] { cells.write(changes); });
   return {};
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/objects/json.h"
 #include "wire/json/parse.h"
@@ -85,12 +86,9 @@ std::expected<void, std::string> restore_document(Object& object, std::string_vi
     return {};
   }
   if (parts.empty()) {
-    const auto value = json::parse(text, [&](std::size_t bytes) { return tx.charge(bytes); });
-    if (!value) {
-      return std::unexpected(value.error());
-    }
+    const auto value = TRY(json::parse(text, [&](std::size_t bytes) { return tx.charge(bytes); }));
     object.clear_for(ObjectType::json);
-    write_document_part(object, *value, {});
+    write_document_part(object, value, {});
     return {};
   }
   object.clear_for(ObjectType::json);
@@ -112,11 +110,8 @@ std::uint64_t copied_parts(const Object& object, const json::PartPlace& place) {
 
 std::expected<void, std::string> restore_document_part(Object& object, std::string_view text,
                                                        const json::PartPlace& place) {
-  const auto value = json::parse(text);
-  if (!value) {
-    return std::unexpected(value.error());
-  }
-  const auto write = [&] { write_document_part(object, *value, place); };
+  const auto value = TRY(json::parse(text));
+  const auto write = [&] { write_document_part(object, value, place); };
   place.number == 0 ? object.replace_keeping_ttl(ObjectType::json, write) : write();
   JsonCells cells(object);
   if (const auto root = place.count > 1 ? root_container(cells) : std::nullopt) {

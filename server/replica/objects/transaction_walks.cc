@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "common/try.h"
 #include "server/replica/objects/transaction.h"
 
 namespace starling::replica {
@@ -41,11 +42,9 @@ StoreResult<void> Transaction::for_each_limited(const ObjectKey& object, const C
   const std::int64_t max_count =
       request_.expires_through_ms ? INT64_MAX
                                   : static_cast<std::int64_t>(*request_.steps_left) + max_removed;
-  const auto is_whole = memtable_.for_each_within(object, first, last, count_and_visit, max_count);
+  const auto is_whole =
+      TRY(memtable_.for_each_within(object, first, last, count_and_visit, max_count));
   if (!is_whole) {
-    return std::unexpected(is_whole.error());
-  }
-  if (!*is_whole) {
     (void)spend(SIZE_MAX);
   }
   return {};

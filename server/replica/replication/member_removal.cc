@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -24,11 +25,8 @@ std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::st
                                                        bool force) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
-    const auto meant = unreachable_named(name);
-    if (!meant) {
-      return std::unexpected(meant.error());
-    }
-    away.insert(away.end(), meant->begin(), meant->end());
+    const auto meant = TRY(unreachable_named(name));
+    away.insert(away.end(), meant.begin(), meant.end());
   }
   for (const wire::Member& member : away) {
     if (is_voter(member.node)) {
@@ -37,9 +35,7 @@ std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::st
           " is a voter of strong keys; name other voters first with `kvctl strong voters`");
     }
   }
-  if (auto halves = check_split_halves(away); !halves) {
-    return halves;
-  }
+  TRY(check_split_halves(away));
   if (auto majority = check_majority(); !majority && !force) {
     return majority;
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -131,12 +132,9 @@ std::expected<void, EntryError> Salvage::take(const Run& run,
       record_.begin_run(run.origin, reader.first(), stream);
       record_.add(reader.last(), reader.bytes());
     }
-    const auto entry = decode_past_entry(reader.bytes(), run.origin, stream);
-    if (!entry) {
-      return std::unexpected(entry.error());
-    }
+    const auto entry = TRY(decode_past_entry(reader.bytes(), run.origin, stream));
     if (!is_salvaged_name(run.origin)) {
-      take(*entry);
+      take(entry);
     }
   }
   return {};

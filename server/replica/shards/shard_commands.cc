@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/splitmix.h"
@@ -107,18 +108,15 @@ ShardCommands::Done ShardCommands::split(const SplitRequest& request, Now now) {
   if (auto allowed = check_split(request); !allowed) {
     return shard_refusal(std::move(allowed.error()));
   }
-  auto planned = plan(request, now);
-  if (!planned) {
-    return std::unexpected(std::move(planned.error()));
-  }
-  if (const std::string clash = map_.clash_of(planned->moves.claim); !clash.empty()) {
+  auto planned = TRY(plan(request, now));
+  if (const std::string clash = map_.clash_of(planned.moves.claim); !clash.empty()) {
     return shard_refusal(clash + "; see `kvctl shard status`");
   }
   if (!group_.locks().is_idle()) {  // it might go on writing keys that move
     return std::unexpected(
         wire::Error{wire::ErrorCode::busy, "a command that takes long is running; retry later"});
   }
-  settings.plan = std::move(*planned);
+  settings.plan = std::move(planned);
   return group_.write_shard(settings, now);
 }
 

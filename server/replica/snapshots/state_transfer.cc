@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string_view>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -528,9 +529,7 @@ StoreResult<bool> StateTransfer::install(Now now) {
   }
   const std::unique_ptr<Transfer> transfer = std::move(transfer_);
   const VersionVector before = group_.applied();
-  if (auto reloaded = group_.reload(group_.stamp_ms(now)); !reloaded) {
-    return std::unexpected(reloaded.error());
-  }
+  TRY(group_.reload(group_.stamp_ms(now)));
   failure_.clear();
   began_empty_ = false;
   VersionVector leapt;  // entries that came with the state and not through our log

@@ -2,6 +2,7 @@
 
 #include <expected>
 
+#include "common/try.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/counter_tombstones.h"
 
@@ -9,11 +10,8 @@ namespace starling::replica {
 
 StoreResult<void> CheckpointProgress::restore(const Store& store) {
   has_tombstones_ = store.snapshot()->scan(tombstone_rows_begin(), tombstone_rows_end())->valid();
-  const auto derived = store.get(derived_version_key());
-  if (!derived) {
-    return std::unexpected(derived.error());
-  }
-  lacks_derived_data_ = *derived != derived_version;
+  const auto derived = TRY(store.get(derived_version_key()));
+  lacks_derived_data_ = derived != derived_version;
   return {};
 }
 

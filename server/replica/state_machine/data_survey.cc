@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/object_walk.h"
@@ -44,9 +45,7 @@ StoreResult<void> DataSurvey::step(EvictionPolicy policy, std::int64_t hot_bytes
       work_left_ -= survey_seek_work;
     }
     walk_place = DataSize::first_hash(visit_->segment + 1);
-    if (auto read = walk ? read_keys(*walk) : read_large(); !read) {
-      return read;
-    }
+    TRY(walk ? read_keys(*walk) : read_large());
   }
   return {};
 }
@@ -59,9 +58,7 @@ StoreResult<void> DataSurvey::measure_new_keys(EvictionPolicy policy) {
       break;
     }
     Reading reading{{guess->key, guess->hash}};
-    if (auto read = read_on(reading); !read) {
-      return read;
-    }
+    TRY(read_on(reading));
     if (!reading.rest && complete(reading.key)) {
       size_.confirm(*guess, reading.key);
     }
@@ -93,11 +90,8 @@ StoreResult<std::optional<MeasuredKey>> DataSurvey::find(EvictionPolicy policy,
   for (; walk.valid() && walk.place() == key_hash; walk.next()) {
     Reading reading{{walk.object(), key_hash}};
     work_left_ = survey_step_work;
-    const auto seen = walk.cells(
-        [&](const CellName& name, const CellValue& value) { return see(reading, name, value); });
-    if (!seen) {
-      return std::unexpected(seen.error());
-    }
+    TRY(walk.cells(
+        [&](const CellName& name, const CellValue& value) { return see(reading, name, value); }));
     if (is_found(reading)) {
       return std::move(reading.key);
     }
@@ -137,9 +131,7 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
       return see(reading, name, value);
     };
     if (group_.shard().serves(walk.object()) && counts_for_size(walk.object())) {
-      if (auto seen = walk.cells(visit); !seen) {
-        return seen;
-      }
+      TRY(walk.cells(visit));
     }
     visit_->place = reading.key.hash + 1;
     if (reading.rest) {
@@ -159,11 +151,8 @@ StoreResult<void> DataSurvey::read_keys(ObjectWalk& walk) {
 StoreResult<void> DataSurvey::read_large() {
   Reading& reading = *visit_->large;
   MemTable& memtable = group_.memtable();
-  const auto deadline = memtable.read(reading.key.key, {CellKind::deadline, {}});
-  if (!deadline) {
-    return std::unexpected(deadline.error());
-  }
-  reading.key.deadline = deadline_of(std::get<DottedCell>(**deadline), memtable.offsets());
+  const auto deadline = TRY(memtable.read(reading.key.key, {CellKind::deadline, {}}));
+  reading.key.deadline = deadline_of(std::get<DottedCell>(*deadline), memtable.offsets());
   if (has_expired(reading.key) || !memtable.exists(reading.key.key).value_or(true)) {
     reading.key.cells = 0;
     reading.rest.reset();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
 #include "server/replica/objects/flush.h"
@@ -63,9 +64,7 @@ bool Expiry::is_blocked() const {
 // Does the work of one step, and of those that expiry is behind.
 StoreResult<void> Expiry::expire_due(Group& group, const Rank& rank, const Time& time) {
   for (;; --steps_behind_) {
-    if (auto found = find_due(group, rank, time); !found) {
-      return found;
-    }
+    TRY(find_due(group, rank, time));
     if (turns_.empty() && locked_.empty()) {
       steps_behind_ = 0;
       backfills_ = {};
@@ -85,11 +84,8 @@ StoreResult<void> Expiry::find_due(Group& group, const Rank& rank, const Time& t
   if (turns_.size() + locked_.size() + large_.size() >= max_turns) {
     return {};
   }
-  auto due = group.memtable().expiry_queue().take_due(time.due_ms, keys_per_step);
-  if (!due) {
-    return std::unexpected(due.error());
-  }
-  for (Turn& turn : *due) {
+  auto due = TRY(group.memtable().expiry_queue().take_due(time.due_ms, keys_per_step));
+  for (Turn& turn : due) {
     const std::uint64_t turn_us = time.now.monotonic_us + rank(turn.key) * rank_us;
     turns_.emplace(turn_us, std::move(turn));
   }

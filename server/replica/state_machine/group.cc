@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/free_buffer.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -147,10 +148,7 @@ std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& 
     op_id = request.op_id;
     outcome = encode_results(request.commands, executed->results);
   }
-  auto written = write(transaction, op_id, outcome, true);
-  if (!written) {
-    return std::unexpected(std::move(written.error()));
-  }
+  TRY(write(transaction, op_id, outcome, true));
   return executed;
 }
 

@@ -3,19 +3,16 @@
 #include <memory>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
 
 StoreResult<void> Group::recover(std::uint64_t unix_ms) {
-  if (auto restored = restore_checkpoint(unix_ms); !restored) {
-    return restored;
-  }
+  TRY(restore_checkpoint(unix_ms));
   state_.memtable.generations().set_stored_ops(state_.applied);
-  if (auto restored = conflicts_.restore(store_); !restored) {
-    return restored;
-  }
+  TRY(conflicts_.restore(store_));
   if (!state_.applied.empty()) {
     state_.strong.note_gap();
     read_strong_state(newest_);
@@ -28,9 +25,7 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
   const LogBounds bounds = store_.bounds();
   for (std::uint64_t position = log_.position() + 1;
        position + (mutant("last_record_skipped") ? 1 : 0) <= bounds.last; ++position) {
-    if (auto replayed = replay(position, unix_ms); !replayed) {
-      return replayed;
-    }
+    TRY(replay(position, unix_ms));
   }
   state_.is_recovering = false;
   conflicts_.end_replay();
@@ -39,15 +34,12 @@ StoreResult<void> Group::recover(std::uint64_t unix_ms) {
 }
 
 StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
-  const auto stored = store_.get(checkpoint_key());
+  const auto stored = TRY(store_.get(checkpoint_key()));
   if (!stored) {
-    return std::unexpected(stored.error());
-  }
-  if (!*stored) {
     state_.memtable.filter().begin_empty();
     return {};
   }
-  auto row = CheckpointRow::decode(**stored);
+  auto row = CheckpointRow::decode(*stored);
   if (!row) {
     return std::unexpected(StoreError{StoreError::Code::corruption,
                                       "the checkpoint row of the state database is corrupt; start "
@@ -70,11 +62,8 @@ StoreResult<void> Group::restore_checkpoint(std::uint64_t unix_ms) {
 }
 
 StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
-  const auto bytes = store_.read_record(position);
-  if (!bytes) {
-    return std::unexpected(bytes.error());
-  }
-  auto record = *bytes ? Record::decode(**bytes) : std::nullopt;
+  const auto bytes = TRY(store_.read_record(position));
+  auto record = bytes ? Record::decode(*bytes) : std::nullopt;
   if (!record) {
     return std::unexpected(
         StoreError{StoreError::Code::corruption,
@@ -116,9 +105,7 @@ StoreResult<void> Group::reload(std::uint64_t unix_ms) {
   answers_.clear();
   observers_.reloaded();
   evictions_.restart_measuring();
-  if (auto recovered = recover(unix_ms); !recovered) {
-    return recovered;
-  }
+  TRY(recover(unix_ms));
   drop_sealed();
   begin(self, unix_ms);
   return {};

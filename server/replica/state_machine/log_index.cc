@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 
@@ -46,9 +47,7 @@ StoreResult<std::optional<std::uint64_t>> LogIndex::position_of(const Dot& dot,
   for (const std::string key = place_key(dot.origin, dot.n); rows.valid() && rows.key() < key;) {
     rows.next();
   }
-  if (auto status = rows.status(); !status) {
-    return std::unexpected(status.error());
-  }
+  TRY(rows.status());
   if (rows.valid()) {
     ByteReader in(rows.value());
     const std::uint64_t position = in.varint();
@@ -83,19 +82,13 @@ StoreResult<LogIndex::Found> LogIndex::read(const Origin& origin, std::uint64_t 
   const auto snapshot = store_.snapshot();
   const auto rows = snapshot->scan(place_key(origin, after + 1), places_end(origin));
   while (after < upto && bytes < max_bytes && found.runs.size() < max_runs) {
-    const auto position = position_of({origin, after + 1}, *rows);
+    const auto position = TRY(position_of({origin, after + 1}, *rows));
     if (!position) {
-      return std::unexpected(position.error());
-    }
-    if (!*position) {
       found.below_floor = found.runs.empty();
       return found;
     }
-    const auto bytes_read = store_.read_record(**position);
-    if (!bytes_read) {
-      return std::unexpected(bytes_read.error());
-    }
-    const auto record = *bytes_read ? Record::decode(**bytes_read) : std::nullopt;
+    const auto bytes_read = TRY(store_.read_record(*position));
+    const auto record = bytes_read ? Record::decode(*bytes_read) : std::nullopt;
     if (!record) {
       found.below_floor = found.runs.empty();
       return found;

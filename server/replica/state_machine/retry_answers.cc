@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -16,12 +17,9 @@ StoreResult<std::optional<OpOutcome>> RetryAnswers::find(const OpId& id, Hours h
     return std::nullopt;
   }
   for (std::uint64_t hour = hours.newest + 1; hour-- > hours.oldest;) {
-    const auto row = store_.get(outcome_key(hour, id));
-    if (!row) {
-      return std::unexpected(row.error());
-    }
-    if (*row) {
-      return decode_outcome(**row);
+    const auto row = TRY(store_.get(outcome_key(hour, id)));
+    if (row) {
+      return decode_outcome(*row);
     }
   }
   return std::nullopt;

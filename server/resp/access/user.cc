@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "server/resp/call.h"
 
 namespace starling::resp {
@@ -91,9 +92,7 @@ std::expected<void, std::string_view> User::apply(std::string_view rule, const s
   } else if (rule.starts_with('(') && rule.ends_with(')')) {
     Selector selector;
     for (const std::string_view word : split_at_spaces(rule.substr(1, rule.size() - 2))) {
-      if (auto applied = selector.apply(word); !applied) {
-        return applied;
-      }
+      TRY(selector.apply(word));
     }
     if (!fits_parentheses(selector)) {
       return std::unexpected("Syntax error");

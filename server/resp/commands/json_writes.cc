@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "common/try.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/values/json_arguments.h"
@@ -85,9 +86,10 @@ Edited<bool> set_json(const Call& call, replica::Object& object, const json::Pat
   for (const std::size_t i : outer_first(matches)) {
     mode == merge ? editor.merge(matches[i], value) : editor.replace(matches[i], value);
   }
-  auto is_set = matches.empty() && mode != if_present ? add_missing(document, editor, path, value)
-                                                      : Edited<bool>(!matches.empty());
-  return is_set ? written(write_edits(object, editor), *is_set) : is_set;
+  auto is_set =
+      TRY(matches.empty() && mode != if_present ? add_missing(document, editor, path, value)
+                                                : Edited<bool>(!matches.empty()));
+  return written(write_edits(object, editor), is_set);
 }
 
 void set_json_and_reply(Call& call, JsonSetMode mode) {
@@ -238,11 +240,8 @@ void edit_kind(const Call& call, const std::optional<json::Path>& path, json::Ki
     if (match.node.kind != kind) {
       return std::nullopt;
     }
-    auto reply = edit(match);
-    if (!reply) {
-      return std::unexpected(reply.error());
-    }
-    return std::optional(std::move(*reply));
+    auto reply = TRY(edit(match));
+    return std::optional(std::move(reply));
   };
   if (const auto replies = path ? edit_matches(call, *path, edit_if_fit) : std::nullopt) {
     reply_edits(call, *path, *replies,
@@ -440,12 +439,9 @@ void json_arithmetic(Call& call) {
       return std::unexpected("bad input number");
     }
     const auto result =
-        calculate(op, json::number_of(match.node.text), json::number_of(operand->text));
-    if (!result) {
-      return std::unexpected(result.error());
-    }
-    const std::string text = json::text_of(*result);
-    op == Arithmetic::add ? match.editor.add_up_to(match.node, *result)
+        TRY(calculate(op, json::number_of(match.node.text), json::number_of(operand->text)));
+    const std::string text = json::text_of(result);
+    op == Arithmetic::add ? match.editor.add_up_to(match.node, result)
                           : match.editor.replace(match.node, {text});
     return std::optional<MatchReply>(text);
   };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/try.h"
 #include "crdt/string.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
@@ -137,22 +138,16 @@ bool Functions::refresh(Call& call) {
 std::expected<Functions::Named, std::string> Functions::compile(std::string_view code,
                                                                 const Libraries& others,
                                                                 bool replaces) {
-  auto name = scripts::library_name(code);
-  if (!name) {
-    return std::unexpected(std::move(name.error()));
-  }
-  if (!replaces && others.contains(*name)) {
-    return std::unexpected("Library '" + *name + "' already exists");
+  auto name = TRY(scripts::library_name(code));
+  if (!replaces && others.contains(name)) {
+    return std::unexpected("Library '" + name + "' already exists");
   }
   if (code.size() > max_element_bytes) {
     return std::unexpected("the library has " + std::to_string(code.size()) +
                            " bytes; the limit is " + std::to_string(max_element_bytes));
   }
-  auto functions = run_code(code);
-  if (!functions) {
-    return std::unexpected(std::move(functions.error()));
-  }
-  Named library{std::move(*name), {std::string(code), std::move(*functions)}};
+  auto functions = TRY(run_code(code));
+  Named library{std::move(name), {std::string(code), std::move(functions)}};
   if (library.library.functions.empty()) {
     return std::unexpected("No functions registered");
   }
