@@ -3,6 +3,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "common/check.h"
 #include "crdt/allocated.h"
 #include "crdt/byte_writer.h"
 #include "crdt/entry.h"
@@ -16,9 +17,7 @@ namespace {
 // another origin, so stop the process instead.
 std::uint32_t id_of(const Origin& origin, const OriginTable& origins) {
   const auto id = origins.find(origin);
-  if (!id) {
-    std::abort();
-  }
+  STARLING_CHECK(id);
   return *id;
 }
 

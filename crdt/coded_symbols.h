@@ -9,6 +9,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/check.h"
+
 namespace starling {
 
 // The first symbols of an endless sequence that summarises a set. Each number is part of symbol 0
@@ -21,8 +23,9 @@ class CodedSymbols {
   explicit CodedSymbols(std::size_t count) : symbols_(count) {}
 
   [[nodiscard]] std::size_t size() const { return symbols_.size(); }
-  // The size of the set. Requires size() > 0.
+  // The size of the set.
   [[nodiscard]] std::uint64_t numbers() const {
+    STARLING_CHECK(!symbols_.empty());
     return static_cast<std::uint64_t>(symbols_.front().count);
   }
   // Add each number only once. The numbers must be well mixed, as hashes are.

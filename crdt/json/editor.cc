@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "common/check.h"
 #include "crdt/list.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
@@ -208,6 +209,7 @@ void Editor::add_member(const Node& object, std::string_view escaped_name, const
 
 void Editor::insert(const Node& array, std::size_t index, std::size_t length,
                     std::span<const Value> values) {
+  STARLING_CHECK(index <= length);
   std::string before = whole_position(index > 0 ? reader_.step_at(array, index - 1) : "");
   const std::string after = whole_position(index < length ? reader_.step_at(array, index) : "");
   for (const Value& value : values) {

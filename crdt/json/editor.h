@@ -47,7 +47,7 @@ class Editor {
               std::span<const std::uint64_t> first_indexes);
   void replace(const Node& node, const Value& value);
   void add_member(const Node& object, std::string_view escaped_name, const Value& value);
-  // Requires index <= length, which is that of the array.
+  // `length` is that of the array.
   void insert(const Node& array, std::size_t index, std::size_t length,
               std::span<const Value> values);
   // Returns false if the value is gone already.

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "common/check.h"
 #include "crdt/mutants.h"
 
 namespace starling::replica {
@@ -37,6 +38,7 @@ bool WaitingRequests::add(ClientRequest& request, std::uint64_t until_us) {
 }
 
 WaitingRequests::Waiting WaitingRequests::take() {
+  STARLING_CHECK(size() > 0);
   Waiting first = std::move(waiting_.front());
   waiting_.pop_front();
   bytes_ -= bytes_waiting(first.request);

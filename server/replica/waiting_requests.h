@@ -27,7 +27,7 @@ class WaitingRequests {
 
   // Returns false if there was no room; the request is unchanged then.
   [[nodiscard]] bool add(ClientRequest& request, std::uint64_t until_us);
-  // Removes and returns the oldest request. Requires size() > 0.
+  // Removes and returns the oldest request.
   [[nodiscard]] Waiting take();
   // The earliest deadline, if every request waits for writes that `applied` lacks. Else nullopt.
   [[nodiscard]] std::optional<std::uint64_t> blocked_until_us(const VersionVector& applied) const;

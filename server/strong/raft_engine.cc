@@ -9,6 +9,7 @@ extern "C" {
 #include <raft.h>
 }
 
+#include "common/check.h"
 #include "crdt/mutants.h"
 
 namespace starling::strong {
@@ -20,11 +21,7 @@ constexpr unsigned char message_version = 2;
 constexpr std::uint64_t max_number = std::uint64_t{1} << 62;
 
 // Such a call fails only without memory, or by a bug of ours.
-void require(bool has_succeeded) {
-  if (!has_succeeded) {
-    std::abort();
-  }
-}
+void require(bool has_succeeded) { STARLING_CHECK(has_succeeded); }
 
 raft_event event_of(raft_event_type type) {
   raft_event event{};

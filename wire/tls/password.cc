@@ -9,6 +9,7 @@
 #include <openssl/evp.h>
 #include <openssl/rand.h>
 
+#include "common/check.h"
 #include "wire/text/hex.h"
 
 namespace starling::tls {
@@ -21,11 +22,7 @@ std::string digits_of(std::span<const unsigned char> bytes) {
 }
 
 // Without random numbers or hashes no password is safe. Both fail only if OpenSSL is broken.
-void must_succeed(bool done) {
-  if (!done) {
-    std::abort();
-  }
-}
+void must_succeed(bool done) { STARLING_CHECK(done); }
 
 }  // namespace
 

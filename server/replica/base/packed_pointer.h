@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <cstdlib>
 
+#include "common/check.h"
+
 namespace starling::replica {
 
 // A number below 2^48.
@@ -13,9 +15,7 @@ class [[gnu::packed, gnu::aligned(2)]] UInt48 {
   UInt48() = default;
   [[gnu::always_inline]] explicit UInt48(std::uint64_t value)
       : low_(static_cast<std::uint32_t>(value)), high_(static_cast<std::uint16_t>(value >> 32)) {
-    if (value >> 48 != 0) {
-      std::abort();
-    }
+    STARLING_CHECK(value >> 48 == 0);
   }
   [[gnu::always_inline]] operator std::uint64_t() const {
     return std::uint64_t{high_} << 32 | low_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/check.h"
 #include "crdt/mutants.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/memtable/memtable.h"
@@ -34,6 +35,7 @@ std::size_t Checkpoints::bytes() const {
 
 std::shared_ptr<const FrozenMemTable> Checkpoints::freeze(std::uint64_t position,
                                                           const VersionVector& applied) {
+  STARLING_CHECK(!freezing());
   thaw(SIZE_MAX);
   dead_cells_passed_ = 0;
   table_.key_counts().freeze();

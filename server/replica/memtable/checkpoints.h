@@ -29,7 +29,7 @@ class Checkpoints {
   [[nodiscard]] bool has_slow_walks() const { return dead_cells_passed_ > 2'000'000; }
 
   // Hands the changes since the last freeze to a checkpoint: all of the log up to `position`, which
-  // gives the ops `applied`. It visits none of them. Requires !freezing().
+  // gives the ops `applied`. It visits none of them.
   std::shared_ptr<const FrozenMemTable> freeze(std::uint64_t position,
                                                const VersionVector& applied);
   [[nodiscard]] bool freezing() const;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/check.h"
 #include "crdt/entry.h"
 
 namespace starling::replica {
@@ -64,8 +65,10 @@ class FeedWaits {
   // The readers whose wait has ended since the last call.
   [[nodiscard]] std::vector<std::uint64_t> take_ended(std::uint64_t now_us,
                                                       const VersionVector& applied);
-  // Requires `any`.
-  [[nodiscard]] std::uint64_t next_timeout_us() const { return by_timeout_.begin()->first.first; }
+  [[nodiscard]] std::uint64_t next_timeout_us() const {
+    STARLING_CHECK(any());
+    return by_timeout_.begin()->first.first;
+  }
 
  private:
   void end(Wait& wait, const VersionVector& applied);

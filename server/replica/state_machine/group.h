@@ -61,7 +61,7 @@ class Group final : private EntrySink {
   void begin(const Origin& self, std::uint64_t unix_ms);
   // Loads everything again from the disk, as a restart does, but keeps the origin. Call it after a
   // state transfer has changed the state on disk (R5.5). All references into the memtable become
-  // invalid. Requires !has_record() and no running long command.
+  // invalid. No long command may be running.
   [[nodiscard]] StoreResult<void> reload(std::uint64_t unix_ms);
 
   // -- own writes --
@@ -185,7 +185,7 @@ class Group final : private EntrySink {
     return state_.memtable.checkpoints().freezing() || state_.memtable.checkpoints().thawing();
   }
   // Freezes the dirty cells and returns the job that writes them. Call it at the end of a tick,
-  // after `take_record`. Requires !checkpointing().
+  // after `take_record`.
   // The job deletes counter tombstones whose resets `stable` covers (R9.2).
   [[nodiscard]] std::unique_ptr<CheckpointJob> checkpoint(std::uint64_t unix_ms,
                                                           const VersionVector& stable = {});

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/check.h"
 #include "common/try.h"
 #include "crdt/mutants.h"
 #include "server/replica/state_machine/group.h"
@@ -91,6 +92,7 @@ StoreResult<void> Group::replay(std::uint64_t position, std::uint64_t unix_ms) {
 }
 
 StoreResult<void> Group::reload(std::uint64_t unix_ms) {
+  STARLING_CHECK(!has_record());
   const Origin self = std::exchange(state_.self, {});
   const std::uint64_t cells_visited = state_.memtable.cells_visited();
   observers_.feed_waits().wrote_everything(state_.applied);
