@@ -20,72 +20,72 @@ starling_library(starling_replica
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
     replica/base/text_format.cc
-    replica/checkpoint/backup_context.cc
-    replica/checkpoint/backup_page.cc
+    replica/checkpoint/pages/backup_context.cc
+    replica/checkpoint/pages/backup_page.cc
     replica/checkpoint/checkpoint.cc
     replica/checkpoint/checkpoint_cells.cc
     replica/checkpoint/checkpoint_row.cc
     replica/checkpoint/checkpoint_sweep.cc
     replica/checkpoint/derived_rows.cc
-    replica/checkpoint/export_page.cc
-    replica/checkpoint/file_copy.cc
-    replica/checkpoint/file_piece.cc
-    replica/checkpoint/key_page.cc
-    replica/checkpoint/object_lines.cc
-    replica/checkpoint/object_records.cc
-    replica/checkpoint/object_rows.cc
+    replica/checkpoint/pages/export_page.cc
+    replica/checkpoint/transfer/file_copy.cc
+    replica/checkpoint/transfer/file_piece.cc
+    replica/checkpoint/pages/key_page.cc
+    replica/checkpoint/pages/object_lines.cc
+    replica/checkpoint/pages/object_records.cc
+    replica/checkpoint/pages/object_rows.cc
     replica/checkpoint/object_writer.cc
-    replica/checkpoint/preload_page.cc
-    replica/checkpoint/row_copy.cc
+    replica/checkpoint/pages/preload_page.cc
+    replica/checkpoint/transfer/row_copy.cc
     replica/checkpoint/row_sorter.cc
-    replica/checkpoint/scan_page.cc
-    replica/checkpoint/snapshot_job.cc
-    replica/checkpoint/state_check.cc
-    replica/checkpoint/state_comparison.cc
-    replica/checkpoint/state_copy.cc
-    replica/checkpoint/state_job.cc
+    replica/checkpoint/pages/scan_page.cc
+    replica/checkpoint/pages/snapshot_job.cc
+    replica/checkpoint/pages/state_check.cc
+    replica/checkpoint/transfer/state_comparison.cc
+    replica/checkpoint/transfer/state_copy.cc
+    replica/checkpoint/transfer/state_job.cc
     replica/checkpoint/stored_base.cc
     replica/checkpoint/tombstone_gc.cc
-    replica/checkpoint/transfer_indexer.cc
+    replica/checkpoint/transfer/transfer_indexer.cc
     replica/conflicts/conflict.cc
     replica/conflicts/conflict_finder.cc
     replica/conflicts/conflict_journal.cc
     replica/conflicts/conflict_report.cc
-    replica/memtable/backfills.cc
-    replica/memtable/bloom_filter.cc
-    replica/memtable/cell_editor.cc
-    replica/memtable/cell_op.cc
-    replica/memtable/cell_view.cc
+    replica/memtable/indexes/backfills.cc
+    replica/memtable/stored/bloom_filter.cc
+    replica/memtable/cells/cell_editor.cc
+    replica/memtable/cells/cell_op.cc
+    replica/memtable/cells/cell_view.cc
     replica/memtable/cell_walk.cc
-    replica/memtable/cells.cc
+    replica/memtable/cells/cells.cc
     replica/memtable/checkpoints.cc
-    replica/memtable/counts.cc
+    replica/memtable/cells/counts.cc
     replica/memtable/deadlines.cc
     replica/memtable/element_counts.cc
     replica/memtable/eviction.cc
     replica/memtable/expiry_queue.cc
-    replica/memtable/field_deadlines.cc
+    replica/memtable/indexes/field_deadlines.cc
     replica/memtable/generation.cc
     replica/memtable/generations.cc
-    replica/memtable/indexes.cc
+    replica/memtable/indexes/indexes.cc
     replica/memtable/key_counts.cc
     replica/memtable/key_lists.cc
     replica/memtable/kills.cc
-    replica/memtable/list_ends.cc
-    replica/memtable/loader.cc
+    replica/memtable/cells/list_ends.cc
+    replica/memtable/stored/loader.cc
     replica/memtable/memtable.cc
     replica/memtable/object_table.cc
     replica/memtable/object_walk.cc
-    replica/memtable/page.cc
-    replica/memtable/pending_indexes.cc
-    replica/memtable/position_index.cc
-    replica/memtable/position_indexes.cc
-    replica/memtable/row_lookups.cc
-    replica/memtable/row_merge.cc
-    replica/memtable/score_index.cc
-    replica/memtable/score_indexes.cc
-    replica/memtable/stored_filter.cc
-    replica/memtable/stored_object.cc
+    replica/memtable/cells/page.cc
+    replica/memtable/indexes/pending_indexes.cc
+    replica/memtable/indexes/position_index.cc
+    replica/memtable/indexes/position_indexes.cc
+    replica/memtable/stored/row_lookups.cc
+    replica/memtable/stored/row_merge.cc
+    replica/memtable/indexes/score_index.cc
+    replica/memtable/indexes/score_indexes.cc
+    replica/memtable/stored/stored_filter.cc
+    replica/memtable/stored/stored_object.cc
     replica/memtable/visibility.cc
     replica/memtable/writer.cc
     replica/objects/bitmap.cc

@@ -15,7 +15,7 @@
 #include "bench/kvbench/failure.h"
 #include "bench/kvbench/subcommands.h"
 #include "server/replica/checkpoint/checkpoint.h"
-#include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
 #include "storage/rocksdb/rocksdb_store.h"
 
 namespace starling::bench {

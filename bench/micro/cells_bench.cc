@@ -5,7 +5,7 @@
 #include <benchmark/benchmark.h>
 
 #include "server/replica/base/splitmix.h"
-#include "server/replica/memtable/cell_editor.h"
+#include "server/replica/memtable/cells/cell_editor.h"
 #include "server/replica/memtable/memtable_limits.h"
 
 namespace starling::replica {

@@ -12,8 +12,8 @@
 #include <fmt/format.h>
 
 #include "server/offline/conversion_pipe.h"
-#include "server/replica/checkpoint/backup_context.h"
-#include "server/replica/checkpoint/backup_page.h"
+#include "server/replica/checkpoint/pages/backup_context.h"
+#include "server/replica/checkpoint/pages/backup_page.h"
 #include "storage/rocksdb/state_folder.h"
 
 namespace starling {

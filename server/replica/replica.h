@@ -19,7 +19,7 @@
 #include "server/replica/base/yielder.h"
 #include "server/replica/conflicts/conflict_report.h"
 #include "server/replica/effects.h"
-#include "server/replica/memtable/backfills.h"
+#include "server/replica/memtable/indexes/backfills.h"
 #include "server/replica/objects/transaction.h"
 #include "server/replica/problem.h"
 #include "server/replica/replication/channels.h"

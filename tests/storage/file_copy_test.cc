@@ -1,5 +1,5 @@
 // Pieces of real files between two stores, also pieces that no sound node sends.
-#include "server/replica/checkpoint/file_copy.h"
+#include "server/replica/checkpoint/transfer/file_copy.h"
 
 #include <string>
 #include <vector>
@@ -7,8 +7,8 @@
 #include <doctest/doctest.h>
 
 #include "server/replica/base/row_keys.h"
-#include "server/replica/checkpoint/file_piece.h"
-#include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer/file_piece.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
 #include "tests/storage/directory_helpers.h"
 #include "tests/support/temp_dir.h"
 

@@ -12,7 +12,7 @@
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/checkpoint/stored_base.h"
 #include "server/replica/checkpoint/tombstone_gc.h"
-#include "server/replica/memtable/dirty_cells.h"
+#include "server/replica/memtable/cells/dirty_cells.h"
 
 namespace starling::replica {
 

@@ -12,7 +12,7 @@
 #include "server/replica/checkpoint/object_writer.h"
 #include "server/replica/checkpoint/own_rows.h"
 #include "server/replica/checkpoint/stored_base.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/generation.h"
 
 namespace starling::replica {

@@ -10,7 +10,7 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "storage/store.h"
 
 namespace starling::replica {

@@ -10,7 +10,7 @@
 
 #include "crdt/cell.h"
 #include "server/replica/checkpoint/own_rows.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/stored/stored_object.h"
 #include "storage/key_row.h"
 #include "storage/store.h"
 

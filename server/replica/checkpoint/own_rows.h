@@ -8,7 +8,7 @@
 
 #include "crdt/deadline.h"
 #include "server/replica/checkpoint/row_sorter.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/deadlines.h"
 
 namespace starling::replica {

@@ -9,8 +9,8 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "server/replica/checkpoint/object_cache.h"
-#include "server/replica/memtable/merged_cells.h"
 #include "server/replica/memtable/range_tombstones.h"
+#include "server/replica/memtable/stored/merged_cells.h"
 #include "storage/store.h"
 
 namespace starling::replica {

@@ -10,7 +10,7 @@
 #include "crdt/sorted_set.h"
 #include "crdt/stream.h"
 #include "crdt/string.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
 namespace {

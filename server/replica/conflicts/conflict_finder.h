@@ -10,7 +10,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
 #include "server/replica/conflicts/conflict.h"
-#include "server/replica/memtable/dirty_cells.h"
+#include "server/replica/memtable/cells/dirty_cells.h"
 #include "server/replica/memtable/visibility.h"
 #include "storage/store.h"
 

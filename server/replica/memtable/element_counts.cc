@@ -7,7 +7,7 @@
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/stored/stored_object.h"
 
 namespace starling::replica {
 namespace {

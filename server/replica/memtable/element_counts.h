@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-#include "server/replica/memtable/backfills.h"
+#include "server/replica/memtable/indexes/backfills.h"
 #include "server/replica/memtable/object_entry.h"
-#include "server/replica/memtable/row_lookups.h"
+#include "server/replica/memtable/stored/row_lookups.h"
 #include "storage/store.h"
 
 namespace starling::replica {

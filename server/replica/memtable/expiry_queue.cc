@@ -7,7 +7,7 @@
 #include "common/try.h"
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "server/replica/memtable/cell_editor.h"
+#include "server/replica/memtable/cells/cell_editor.h"
 #include "server/replica/memtable/generation.h"
 #include "server/replica/memtable/object_table.h"
 #include "storage/store.h"

@@ -7,8 +7,8 @@
 #include "common/try.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/memtable.h"
-#include "server/replica/memtable/merged_cells.h"
 #include "server/replica/memtable/object_walk.h"
+#include "server/replica/memtable/stored/merged_cells.h"
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {

@@ -3,7 +3,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
-#include "server/replica/memtable/cell_op.h"
+#include "server/replica/memtable/cells/cell_op.h"
 
 namespace starling::replica {
 

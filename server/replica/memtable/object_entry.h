@@ -12,8 +12,8 @@
 #include "crdt/cell_key.h"
 #include "crdt/varint.h"
 #include "server/replica/base/packed_pointer.h"
-#include "server/replica/memtable/cells.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/cells/cells.h"
+#include "server/replica/memtable/stored/stored_object.h"
 
 namespace starling::replica {
 

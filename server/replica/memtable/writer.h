@@ -3,7 +3,7 @@
 
 #include <cstddef>
 
-#include "server/replica/memtable/cell_op.h"
+#include "server/replica/memtable/cells/cell_op.h"
 #include "server/replica/memtable/object_entry.h"
 
 namespace starling::replica {

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "crdt/cell.h"
-#include "server/replica/memtable/list_ends.h"
+#include "server/replica/memtable/cells/list_ends.h"
 
 namespace starling::replica {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "crdt/list.h"
-#include "server/replica/memtable/position_index.h"
+#include "server/replica/memtable/indexes/position_index.h"
 
 namespace starling::replica {
 

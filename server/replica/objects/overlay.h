@@ -13,7 +13,7 @@
 #include "crdt/cell.h"
 #include "crdt/entry.h"
 #include "server/replica/base/object_key_hash.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/objects/empty_ranges.h"
 #include "server/replica/objects/list_changes.h"
 #include "server/replica/objects/score_order.h"

@@ -9,7 +9,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
 #include "crdt/small_vector.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/replica/memtable/score_index.h"
+#include "server/replica/memtable/indexes/score_index.h"
 #include "server/replica/objects/merged_order.h"
 
 namespace starling::replica {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/replica/memtable/list_ends.h"
+#include "server/replica/memtable/cells/list_ends.h"
 
 namespace starling::replica {
 namespace {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "crdt/sorted_set.h"
-#include "server/replica/memtable/list_ends.h"
+#include "server/replica/memtable/cells/list_ends.h"
 #include "server/replica/objects/transaction.h"
 
 namespace starling::replica {

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "crdt/varint.h"
-#include "server/replica/checkpoint/backup_context.h"
+#include "server/replica/checkpoint/pages/backup_context.h"
 #include "storage/state_files.h"
 
 namespace starling::replica {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/memtable/stored_filter.h"
+#include "server/replica/memtable/stored/stored_filter.h"
 
 namespace starling::replica {
 

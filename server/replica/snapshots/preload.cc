@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/checkpoint/preload_page.h"
+#include "server/replica/checkpoint/pages/preload_page.h"
 
 namespace starling::replica {
 

@@ -11,7 +11,7 @@
 #include "crdt/entry.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/checkpoint/state_check.h"
+#include "server/replica/checkpoint/pages/state_check.h"
 
 namespace starling::replica {
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
 
 namespace starling::replica {
 namespace {

@@ -9,9 +9,9 @@
 #include "crdt/varint.h"
 #include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
-#include "server/replica/checkpoint/file_piece.h"
-#include "server/replica/checkpoint/state_comparison.h"
-#include "server/replica/checkpoint/state_copy.h"
+#include "server/replica/checkpoint/transfer/file_piece.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
+#include "server/replica/checkpoint/transfer/state_copy.h"
 
 namespace starling::replica {
 namespace {

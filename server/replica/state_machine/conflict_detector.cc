@@ -7,7 +7,7 @@
 #include "crdt/mutants.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {

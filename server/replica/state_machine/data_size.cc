@@ -6,7 +6,7 @@
 #include "crdt/free_buffer.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
 namespace {

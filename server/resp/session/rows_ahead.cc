@@ -6,7 +6,7 @@
 
 #include "crdt/cell_key.h"
 #include "server/replica/base/row_keys.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/resp/protocol/lookahead.h"
 #include "server/resp/table/command_keys.h"
 

@@ -1,5 +1,5 @@
 // Counts and indexes that are built over many ticks, while their objects change (decision 0058).
-#include "server/replica/memtable/backfills.h"
+#include "server/replica/memtable/indexes/backfills.h"
 
 #include <array>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "server/replica/memtable/bloom_filter.h"
+#include "server/replica/memtable/stored/bloom_filter.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,5 +1,5 @@
 // Pages against a std::map, with a checkpoint that reads an older version of them.
-#include "server/replica/memtable/cells.h"
+#include "server/replica/memtable/cells/cells.h"
 
 #include <array>
 #include <map>
@@ -8,9 +8,9 @@
 
 #include <doctest/doctest.h>
 
-#include "server/replica/memtable/cell_editor.h"
-#include "server/replica/memtable/cell_op.h"
-#include "server/replica/memtable/dirty_cells.h"
+#include "server/replica/memtable/cells/cell_editor.h"
+#include "server/replica/memtable/cells/cell_op.h"
+#include "server/replica/memtable/cells/dirty_cells.h"
 #include "tests/support/cases.h"
 
 namespace starling::replica {

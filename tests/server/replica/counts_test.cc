@@ -1,5 +1,5 @@
 // The number of elements and fields of an object, which is known without a scan (R4.1).
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 
 #include <array>
 #include <map>
@@ -7,7 +7,7 @@
 #include <set>
 
 #include "crdt/aw_set.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/stored/stored_object.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/two_groups.h"
 #include "tests/support/cases.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/object_walk.h"
 #include "server/replica/memtable/visibility.h"
 #include "server/replica/objects/flush.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/deadline.h"
-#include "server/replica/memtable/stored_filter.h"
+#include "server/replica/memtable/stored/stored_filter.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/two_groups.h"
 #include "tests/support/cases.h"

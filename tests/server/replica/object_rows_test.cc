@@ -1,5 +1,5 @@
 // Exports and backups have the fields of a hash that commands see.
-#include "server/replica/checkpoint/object_rows.h"
+#include "server/replica/checkpoint/pages/object_rows.h"
 
 #include <cstdint>
 #include <string>
@@ -8,8 +8,8 @@
 #include <doctest/doctest.h>
 
 #include "crdt/deadline.h"
-#include "server/replica/checkpoint/object_lines.h"
-#include "server/replica/checkpoint/object_records.h"
+#include "server/replica/checkpoint/pages/object_lines.h"
+#include "server/replica/checkpoint/pages/object_records.h"
 
 TEST_CASE("a field that outlives its deadline is in an export and in a backup") {
   using namespace starling;

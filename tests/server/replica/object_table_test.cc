@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "server/replica/memtable/stored_filter.h"
+#include "server/replica/memtable/stored/stored_filter.h"
 
 namespace starling::replica {
 namespace {

@@ -1,4 +1,4 @@
-#include "server/replica/memtable/position_index.h"
+#include "server/replica/memtable/indexes/position_index.h"
 
 #include <algorithm>
 #include <map>

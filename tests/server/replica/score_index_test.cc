@@ -1,4 +1,4 @@
-#include "server/replica/memtable/score_index.h"
+#include "server/replica/memtable/indexes/score_index.h"
 
 #include <cmath>
 #include <map>

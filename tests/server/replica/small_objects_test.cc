@@ -5,8 +5,8 @@
 #include <set>
 #include <string>
 
-#include "server/replica/memtable/counts.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/cells/counts.h"
+#include "server/replica/memtable/stored/stored_object.h"
 #include "server/replica/objects/list.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/test_group.h"

@@ -1,5 +1,5 @@
 // The check of stored rows for `kvctl verify`.
-#include "server/replica/checkpoint/state_check.h"
+#include "server/replica/checkpoint/pages/state_check.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
 
 #include <map>
 #include <memory>

@@ -1,5 +1,5 @@
 // The renewal of the filter of stored objects.
-#include "server/replica/memtable/stored_filter.h"
+#include "server/replica/memtable/stored/stored_filter.h"
 
 #include <memory>
 #include <utility>

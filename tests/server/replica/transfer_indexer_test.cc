@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
-#include "server/replica/checkpoint/row_copy.h"
-#include "server/replica/checkpoint/state_comparison.h"
+#include "server/replica/checkpoint/transfer/row_copy.h"
+#include "server/replica/checkpoint/transfer/state_comparison.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/support/cases.h"
 

@@ -11,7 +11,7 @@
 #include "crdt/stream.h"
 #include "crdt/string.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "tests/sim/checkers/checkers.h"
 
 namespace starling::sim {

@@ -8,9 +8,9 @@
 
 #include "crdt/deadline.h"
 #include "server/replica/checkpoint/checkpoint.h"
-#include "server/replica/memtable/counts.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/deadlines.h"
-#include "server/replica/memtable/stored_object.h"
+#include "server/replica/memtable/stored/stored_object.h"
 #include "server/replica/state_machine/record.h"
 #include "storage/key_row.h"
 #include "tests/sim/checkers/checkers.h"
