@@ -52,7 +52,7 @@ starling_library(starling_backup_files
   DEPS starling_cli_os starling_crdt lib::fmt lib::xxhash lib::zstd)
 
 # The rule of the mirror that the simulator checks.
-starling_library(starling_echoes SOURCES feed/echoes.cc DEPS starling_crdt)
+starling_library(starling_echoes SOURCES feed/mirror/echoes.cc DEPS starling_crdt)
 target_include_directories(starling_echoes PUBLIC ${PROJECT_SOURCE_DIR}/client/include)
 
 # kvctl without main, for the tests.
@@ -128,32 +128,32 @@ starling_library(starling_cli
     export/export_pages.cc
     export/export_redis.cc
     export/redis_target.cc
-    feed/adoption.cc
-    feed/broker.cc
-    feed/change_copier.cc
-    feed/copy_sides.cc
-    feed/key_copier.cc
-    feed/key_parts.cc
-    feed/mirror_command.cc
-    feed/mirror_link.cc
-    feed/mirror_side.cc
-    feed/mirror_start.cc
-    feed/mirror_state.cc
-    feed/mqtt_cluster.cc
-    feed/mqtt_command.cc
-    feed/mqtt_loops.cc
-    feed/mqtt_publisher.cc
-    feed/mqtt_session.cc
-    feed/mqtt_status.cc
-    feed/mqtt_store.cc
-    feed/mqtt_subscriber.cc
-    feed/named_parts.cc
-    feed/postponed_keys.cc
-    feed/prefix_mirror.cc
+    feed/mirror/adoption.cc
+    feed/mqtt/broker.cc
+    feed/mirror/change_copier.cc
+    feed/mirror/copy_sides.cc
+    feed/mirror/key_copier.cc
+    feed/mirror/key_parts.cc
+    feed/mirror/mirror_command.cc
+    feed/mirror/mirror_link.cc
+    feed/mirror/mirror_side.cc
+    feed/mirror/mirror_start.cc
+    feed/mirror/mirror_state.cc
+    feed/mqtt/mqtt_cluster.cc
+    feed/mqtt/mqtt_command.cc
+    feed/mqtt/mqtt_loops.cc
+    feed/mqtt/mqtt_publisher.cc
+    feed/mqtt/mqtt_session.cc
+    feed/mqtt/mqtt_status.cc
+    feed/mqtt/mqtt_store.cc
+    feed/mqtt/mqtt_subscriber.cc
+    feed/mirror/named_parts.cc
+    feed/mirror/postponed_keys.cc
+    feed/mirror/prefix_mirror.cc
     feed/read_position.cc
     feed/service.cc
     feed/service_report.cc
-    feed/upload_guard.cc
+    feed/mirror/upload_guard.cc
     feed/watch_command.cc
     follow/batch_sender.cc
     follow/change_applier.cc

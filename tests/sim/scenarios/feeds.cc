@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "client/kvctl/feed/echoes.h"
+#include "client/kvctl/feed/mirror/echoes.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/world/feed_reader.h"

@@ -1,0 +1,73 @@
+#include "client/kvctl/feed/mirror/upload_guard.h"
+
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include <nlohmann/json.hpp>
+
+#include "common/try.h"
+#include "crdt/internal_db.h"
+
+namespace starling::cli {
+namespace {
+
+std::string upload_count_key(const MirrorPlan& plan) {
+  return plan.prefix + std::string(upload_count_infix) + std::to_string(plan.db);
+}
+
+}  // namespace
+
+Result<std::optional<std::uint64_t>> UploadGuard::uploads_at_hub() {
+  const auto text = TRY(hub_.client().string(upload_count_key(plan_), internal_db).get());
+  return text ? std::optional<std::uint64_t>(std::strtoull(text->c_str(), nullptr, 10))
+              : std::nullopt;
+}
+
+// A node before 0.4.0 tells only its status, and only with the permission for that.
+Result<UploadGuard::Eviction> UploadGuard::eviction_at_edge() {
+  const auto page = edge_.client().call<FromRedis<starling::RedisReply>>(
+      keyless_command({"CRDT.CHANGES", "NOW", "DETAIL", "EVICTION"}));
+  if (page) {
+    std::vector<starling::RedisReply> items = page->list();
+    items.resize(6);
+    return Eviction{items[4].number() == 1, items[5].number().value_or(0)};
+  }
+  if (page.error().code != ErrorCode::bad_request) {
+    return std::unexpected(page.error());
+  }
+  const auto status = edge_.client().call<std::string>({.code = CommandCode::status});
+  if (!status && status.error().code != ErrorCode::refused) {
+    return std::unexpected(status.error());
+  }
+  const auto json = nlohmann::json::parse(status.value_or("{}"), nullptr, false);
+  return Eviction{json.is_object() &&
+                  json.value("/data/max_bytes"_json_pointer, std::uint64_t{0}) > 0 &&
+                  json.value("/data/policy"_json_pointer, "") != "noeviction"};
+}
+
+// The state is stored each time, because that fails after a flush.
+Result<void> UploadGuard::before_upload() {
+  const Eviction eviction = TRY(eviction_at_edge());
+  if (eviction.is_on || eviction.periods != state_->eviction_periods) {
+    return std::unexpected(Error{ErrorCode::behind, "the edge may have evicted keys"});
+  }
+  if (count_written_.valid()) {
+    return state_.store();
+  }
+  ++state_->uploads;
+  TRY(state_.store());
+  TRY(edge_.run({{"WAITAOF", "1", "0", "3000"}}));
+  const std::string key = upload_count_key(plan_);
+  count_written_ =
+      hub_.client().start({{CommandCode::set, internal_db, key, {std::to_string(state_->uploads)}}},
+                          hub_.native_call(0));
+  return {};
+}
+
+Result<void> UploadGuard::end_round() {
+  TRY(count_written_.valid() ? count_written_.get() : Result<Reply>());
+  return {};
+}
+
+}  // namespace starling::cli
