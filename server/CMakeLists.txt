@@ -2,16 +2,16 @@
 include(StarlingRaft)
 starling_library(starling_strong
   SOURCES
-    strong/codec.cc
-    strong/raft_state.cc
-    strong/settings.cc
-    strong/voter.cc
+    raft/codec.cc
+    raft/raft_state.cc
+    raft/settings.cc
+    raft/voter.cc
   DEPS starling_messages)
 if(TARGET starling_raft)
-  target_sources(starling_strong PRIVATE strong/raft_engine.cc)
+  target_sources(starling_strong PRIVATE raft/raft_engine.cc)
   target_link_libraries(starling_strong PUBLIC starling_raft)
 else()
-  target_sources(starling_strong PRIVATE strong/without_raft.cc)
+  target_sources(starling_strong PRIVATE raft/without_raft.cc)
 endif()
 
 # The sans-IO core.

@@ -276,7 +276,7 @@ starling_test(test_backup LABEL unit
   DEPS starling_cli)
 
 if(TARGET starling_raft)
-  starling_test(test_strong LABEL unit SOURCES server/strong/codec_test.cc server/strong/voter_test.cc DEPS starling_strong)
+  starling_test(test_strong LABEL unit SOURCES server/raft/codec_test.cc server/raft/voter_test.cc DEPS starling_strong)
   add_subdirectory(sim)
 else()  # CMake has warned that the source of libraft is missing
   add_test(NAME simulator_needs_libraft COMMAND false)

@@ -27,9 +27,9 @@ RESP_ROOMS = {
     "values": ["call.h", "server.h", "session/session.h"],
 }
 OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
-                "server/scripts/", "server/strong/"]
+                "server/scripts/", "server/raft/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
-                    "wire/fields.h", "wire/json/", "wire/restore.h", "wire/shard/", "wire/text/", "server/strong/"]
+                    "wire/fields.h", "wire/json/", "wire/restore.h", "wire/shard/", "wire/text/", "server/raft/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -46,7 +46,7 @@ SHELL = {
     "config": ["resp"],
 }
 BELOW_THE_SHELL = ["crdt/", "storage/", "wire/", "server/replica/"]
-BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "server/strong/", "tests/support/"]
+BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "server/raft/", "tests/support/"]
 SIMULATOR = {
     "scenarios": ["world", "checkers", "oracle", "base"],
     "world": ["checkers", "oracle", "base"],
@@ -95,7 +95,7 @@ BORDERS = [
      OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
-    ("server/strong/", ["crdt/", "wire/fields.h", "wire/messages.h", "server/strong/"]),
+    ("server/raft/", ["crdt/", "wire/fields.h", "wire/messages.h", "server/raft/"]),
     ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
@@ -137,7 +137,7 @@ HOMES = [
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
-    ("libraft", r"raft\.h$", ["server/strong/raft_engine.cc"]),
+    ("libraft", r"raft\.h$", ["server/raft/raft_engine.cc"]),
     ("PEGTL and PCRE2", r"tao/|pcre2\.h$", ["wire/json/"]),
     ("libcurl", r"curl/", ["server/traces/"]),
     ("GnuTLS", r"gnutls/", ["server/http/"]),
@@ -147,7 +147,7 @@ HOMES = [
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]
 # The pure part owns no thread, socket, file or terminal. wire/file/ writes files, and wire/tls/ reads certificates.
-PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/strong/"]
+PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/raft/"]
 IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|semaphore$|fstream$|filesystem$|iostream$|random$"
           r"|sys/|netinet/|arpa/|pthread\.h$|unistd\.h$|fcntl\.h$|poll\.h$|time\.h$")
 # Third-party headers that crdt/ may see; headers without a slash or suffix are the standard library's.

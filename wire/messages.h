@@ -280,7 +280,7 @@ struct Closed {
   friend bool operator==(const Closed&, const Closed&) = default;
 };
 
-// A strong::Message, encoded (server/strong/codec.h).
+// A strong::Message, encoded (server/raft/codec.h).
 struct Strong {
   std::string bytes;
   friend bool operator==(const Strong&, const Strong&) = default;

@@ -39,7 +39,7 @@ struct PeerMessage {
 
     strong @18 :Data;
     # About strong keys; only between nodes of feature level 3. Its parts are also logged, and have
-    # the same encoding everywhere (server/strong/codec.cc).
+    # the same encoding everywhere (server/raft/codec.cc).
 
     guest @19 :Data;
     # The first message of a guest link between shards, and its heartbeats

@@ -10,10 +10,10 @@
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/raft/raft_engine.h"
 #include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/replication/salvage.h"
-#include "server/strong/raft_engine.h"
 
 namespace starling::replica {
 namespace {

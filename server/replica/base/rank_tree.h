@@ -9,8 +9,6 @@
 #include <utility>
 #include <vector>
 
-#include "common/check.h"
-
 namespace starling::replica {
 
 // A B+ tree whose inner nodes know the number of items under each child (an order-statistic tree;
@@ -55,8 +53,8 @@ class RankTree {
     std::span<const Item> leaf;  // valid until the next change
     std::size_t index = 0;
   };
+  // Requires that the tree has more than `rank` items.
   [[nodiscard]] Place find(std::size_t rank) const {
-    STARLING_CHECK(rank < size());
     const Node* node = &root_;
     while (!node->is_leaf()) {
       std::size_t i = 0;

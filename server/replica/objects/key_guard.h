@@ -9,7 +9,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/internal_db.h"
-#include "server/strong/settings.h"
+#include "server/raft/settings.h"
 #include "wire/messages.h"
 #include "wire/shard/slots.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/strong/raft_engine.h"
+#include "server/raft/raft_engine.h"
 
 namespace starling::replica {
 

@@ -7,10 +7,10 @@
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/raft/codec.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/objects/key_guard.h"
 #include "server/replica/state_machine/strong_state.h"
-#include "server/strong/codec.h"
 
 namespace starling::replica {
 namespace {

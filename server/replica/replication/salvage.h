@@ -15,9 +15,9 @@
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
 #include "crdt/run.h"
+#include "server/raft/settings.h"
 #include "server/replica/replication/sealed_origins.h"
 #include "server/replica/state_machine/record.h"
-#include "server/strong/settings.h"
 
 namespace starling::replica {
 

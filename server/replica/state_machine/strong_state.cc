@@ -3,8 +3,8 @@
 #include <variant>
 
 #include "crdt/internal_db.h"
+#include "server/raft/codec.h"
 #include "server/replica/objects/key_guard.h"
-#include "server/strong/codec.h"
 
 namespace starling::replica {
 

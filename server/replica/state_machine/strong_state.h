@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "server/raft/messages.h"
+#include "server/raft/settings.h"
 #include "server/replica/memtable/memtable.h"
-#include "server/strong/messages.h"
-#include "server/strong/settings.h"
 
 namespace starling::replica {
 

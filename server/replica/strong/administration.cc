@@ -6,11 +6,11 @@
 
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
+#include "server/raft/codec.h"
+#include "server/raft/raft_engine.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/salvage.h"
-#include "server/strong/codec.h"
-#include "server/strong/raft_engine.h"
 
 namespace starling::replica {
 namespace {

@@ -6,9 +6,9 @@
 
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
+#include "server/raft/codec.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/strong/consensus.h"
-#include "server/strong/codec.h"
 
 namespace starling::replica {
 namespace {

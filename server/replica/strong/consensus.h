@@ -6,11 +6,11 @@
 #include <optional>
 #include <string>
 
+#include "server/raft/voter.h"
 #include "server/replica/base/clock.h"
 #include "server/replica/strong/links.h"
 #include "server/replica/strong/succession.h"
 #include "server/replica/strong/voter_log.h"
-#include "server/strong/voter.h"
 
 namespace starling::replica {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "server/raft/codec.h"
 #include "server/replica/replication/replicator.h"
-#include "server/strong/codec.h"
 
 namespace starling::replica {
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/raft/messages.h"
 #include "server/replica/replication/peer_effects.h"
-#include "server/strong/messages.h"
 
 namespace starling::replica {
 

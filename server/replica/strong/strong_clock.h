@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <optional>
 
+#include "server/raft/messages.h"
 #include "server/replica/base/clock.h"
 #include "server/replica/base/deadline_clocks.h"
-#include "server/strong/messages.h"
 
 namespace starling::replica {
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "server/raft/settings.h"
 #include "server/replica/problem.h"
-#include "server/strong/settings.h"
 #include "wire/text/json_writer.h"
 
 namespace starling::replica {

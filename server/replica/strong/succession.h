@@ -5,8 +5,8 @@
 #include <map>
 #include <vector>
 
+#include "server/raft/raft_messages.h"
 #include "server/replica/base/clock.h"
-#include "server/strong/raft_messages.h"
 
 namespace starling::replica {
 

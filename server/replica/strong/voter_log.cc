@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/raft/codec.h"
 #include "server/replica/state_machine/record.h"
-#include "server/strong/codec.h"
 
 namespace starling::replica {
 namespace {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "server/strong/raft_state.h"
+#include "server/raft/raft_state.h"
 #include "storage/store.h"
 
 namespace starling::replica {

@@ -1,10 +1,10 @@
 // Rules, voters and their disks (R10.6 to R10.8).
 #include <array>
 
+#include "server/raft/codec.h"
 #include "server/replica/state_machine/record.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/strong/voter_log.h"
-#include "server/strong/codec.h"
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/strong_stage.h"
 

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/strong/codec.h"
+#include "server/raft/codec.h"
 #include "tests/sim/base/describe.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/world/strong_operator.h"

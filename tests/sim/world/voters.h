@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "server/strong/voter.h"
+#include "server/raft/voter.h"
 #include "tests/sim/base/random.h"
 #include "tests/sim/base/timeline.h"
 

@@ -1,5 +1,5 @@
 // Settings, marks and Raft's records lie on disks, and messages go to nodes of other versions.
-#include "server/strong/codec.h"
+#include "server/raft/codec.h"
 
 #include <memory>
 #include <string>

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "server/strong/messages.h"
-#include "server/strong/raft_state.h"
-#include "server/strong/settings.h"
+#include "server/raft/messages.h"
+#include "server/raft/raft_state.h"
+#include "server/raft/settings.h"
 
 namespace starling::strong {
 

@@ -1,4 +1,4 @@
-#include "server/strong/settings.h"
+#include "server/raft/settings.h"
 
 #include <algorithm>
 #include <variant>

@@ -6,7 +6,7 @@
 #include <deque>
 #include <vector>
 
-#include "server/strong/raft_messages.h"
+#include "server/raft/raft_messages.h"
 
 namespace starling::strong {
 

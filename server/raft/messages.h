@@ -8,7 +8,7 @@
 #include <variant>
 #include <vector>
 
-#include "server/strong/raft_messages.h"
+#include "server/raft/raft_messages.h"
 #include "wire/messages.h"
 
 namespace starling::strong {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/strong/raft_state.h"
+#include "server/raft/raft_state.h"
 
 struct raft;
 struct raft_event;

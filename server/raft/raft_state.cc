@@ -1,4 +1,4 @@
-#include "server/strong/raft_state.h"
+#include "server/raft/raft_state.h"
 
 #include <algorithm>
 #include <utility>

@@ -2,7 +2,7 @@
 // refuses directories, peers and commands that have to do with strong keys, so it makes no voter.
 #include <cstdlib>
 
-#include "server/strong/raft_engine.h"
+#include "server/raft/raft_engine.h"
 
 struct raft {};
 

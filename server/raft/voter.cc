@@ -1,4 +1,4 @@
-#include "server/strong/voter.h"
+#include "server/raft/voter.h"
 
 #include <algorithm>
 #include <iterator>

@@ -1,4 +1,4 @@
-#include "server/strong/raft_engine.h"
+#include "server/raft/raft_engine.h"
 
 #include <algorithm>
 #include <cstdlib>

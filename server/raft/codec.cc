@@ -1,4 +1,4 @@
-#include "server/strong/codec.h"
+#include "server/raft/codec.h"
 
 #include <algorithm>
 #include <tuple>

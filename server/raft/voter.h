@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/strong/raft_engine.h"
+#include "server/raft/raft_engine.h"
 
 namespace starling::strong {
 

@@ -1,5 +1,5 @@
 // A voter by itself. The simulator runs several (tests/sim/scenarios/voters.cc).
-#include "server/strong/voter.h"
+#include "server/raft/voter.h"
 
 #include <doctest/doctest.h>
 
