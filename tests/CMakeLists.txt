@@ -47,7 +47,7 @@ starling_test(test_wire LABEL unit
     wire/hostile_test.cc
     wire/reply_parser_test.cc
     wire/slots_test.cc
-    wire/text_test.cc
+    common/text_test.cc
     wire/trace_context_test.cc
   DEPS starling_wire starling_file starling_text starling_trace_context)
 
@@ -264,8 +264,8 @@ set_source_files_properties(server/config/config_test.cc PROPERTIES
 
 starling_test(test_tls LABEL unit
   SOURCES
-    wire/tls/certificate_test.cc
-    wire/tls/channel_test.cc
+    common/tls/certificate_test.cc
+    common/tls/channel_test.cc
   DEPS starling_tls)
 
 add_subdirectory(client)

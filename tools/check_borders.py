@@ -26,10 +26,10 @@ RESP_ROOMS = {
     "table": ["commands/families.h", "call.h", "protocol/arguments.h"],
     "values": ["call.h", "server.h", "session/session.h"],
 }
-OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "wire/text/", "wire/trace_context.h", "server/replica/",
-                "server/scripts/", "server/raft/"]
+OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "common/text/", "wire/trace_context.h",
+                "server/replica/", "server/scripts/", "server/raft/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
-                    "wire/fields.h", "wire/json/", "wire/restore.h", "wire/shard/", "wire/text/", "server/raft/"]
+                    "wire/fields.h", "wire/json/", "wire/restore.h", "wire/shard/", "common/text/", "server/raft/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]
@@ -45,7 +45,7 @@ SHELL = {
     "telemetry": [],
     "config": ["resp"],
 }
-BELOW_THE_SHELL = ["crdt/", "storage/", "wire/", "server/replica/"]
+BELOW_THE_SHELL = ["common/", "crdt/", "storage/", "wire/", "server/replica/"]
 BELOW_THE_SIMULATOR = [*BELOW_THE_SHELL, "server/resp/", "server/scripts/", "server/raft/", "tests/support/"]
 SIMULATOR = {
     "scenarios": ["world", "checkers", "oracle", "base"],
@@ -75,48 +75,47 @@ KVCTL_FOLDERS = {
     "redis": ["os"],
     "os": [],
 }
-EVERYWHERE = ["common/check.h", "common/try.h"]
+EVERYWHERE = ["common/check.h", "common/free_buffer.h", "common/try.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
-    ("common/", ["common/"]),
+    ("common/tls/", ["common/text/", "common/tls/"]),
+    ("common/file/", ["common/file/"]),
+    ("common/", ["common/text/"]),
     ("crdt/", ["crdt/"]),
-    ("storage/disk/", ["crdt/", "wire/file/", "storage/store.h", "storage/disk/"]),
+    ("storage/disk/", ["crdt/", "common/file/", "storage/store.h", "storage/disk/"]),
     ("storage/rocksdb/", ["crdt/", "storage/"]),
     ("storage/", ["crdt/", "storage/"]),
     ("wire/messages", ["crdt/", "wire/messages", "wire/shard/fitness.h"]),
-    ("wire/tls/", ["wire/text/", "wire/tls/"]),
-    ("wire/file/", ["wire/file/"]),
     ("wire/resp/", ["wire/resp/"]),
-    ("wire/text/", ["wire/text/"]),
     ("wire/json/", ["crdt/", "wire/json/"]),
     ("wire/rdb/", ["crdt/json/value.h", "wire/rdb/"]),
-    ("wire/", ["crdt/", "wire/"]),
+    ("wire/", ["common/", "crdt/", "wire/"]),
     ("server/replica/replication/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
      OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),
     ("server/raft/", ["crdt/", "wire/fields.h", "wire/messages.h", "server/raft/"]),
-    ("server/scripts/libraries/", ["wire/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
+    ("server/scripts/libraries/", ["common/text/", "server/scripts/libraries/", "server/scripts/lua/"]),
     ("server/scripts/lua/", ["server/scripts/lua/"]),
     ("server/replica/", [*OUTSIDE_THE_CORE, "server/replica/"]),
-    ("server/scripts/", ["wire/resp/", "wire/text/", "server/scripts/",
+    ("server/scripts/", ["wire/resp/", "common/text/", "server/scripts/",
                          "server/resp/protocol/reply_writer.h", "server/resp/protocol/inline_arguments.h"]),
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),
     *layers("server/", SHELL, BELOW_THE_SHELL),
-    ("server/", ["crdt/", "storage/", "wire/", "server/"]),
-    *((f"client/kvctl/{folder}/", ["crdt/", "wire/"] + [f"client/kvctl/{other}/" for other in (folder, *below)])
+    ("server/", ["common/", "crdt/", "storage/", "wire/", "server/"]),
+    *((f"client/kvctl/{folder}/", ["common/", "crdt/", "wire/"] + [f"client/kvctl/{other}/" for other in (folder, *below)])
       for folder, below in KVCTL_FOLDERS.items()),
     ("client/kvctl/", ["client/kvctl/commands/", "client/kvctl/base/"]),
-    ("client/src/", ["crdt/", "wire/", "client/src/"]),
+    ("client/src/", ["common/", "crdt/", "wire/", "client/src/"]),
     ("client/", ["client/include/"]),
-    ("bench/kvbench/", ["crdt/", "storage/", "wire/", "client/", "server/replica/", "bench/kvbench/"]),
-    ("bench/", ["crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "bench/"]),
+    ("bench/kvbench/", ["common/", "crdt/", "storage/", "wire/", "client/", "server/replica/", "bench/kvbench/"]),
+    ("bench/", ["common/", "crdt/", "storage/", "wire/", "server/replica/", "server/resp/", "bench/"]),
     ("tests/sim/scenarios/feeds.cc", ["tests/sim/", "client/kvctl/feed/mirror/echoes.h"]),
     *layers("tests/sim/", SIMULATOR, BELOW_THE_SIMULATOR),
     ("tests/sim/", [*BELOW_THE_SIMULATOR, "tests/sim/"]),
-    ("tests/support/", ["crdt/", "storage/", "wire/", "server/replica/", "tests/support/"]),
+    ("tests/support/", ["common/", "crdt/", "storage/", "wire/", "server/replica/", "tests/support/"]),
     ("tests/", [""]),
 ]
 # storage/rocksdb/ is reached by its own files, by the composition root and shell, by benchmarks and by tests outside sim.
@@ -136,7 +135,7 @@ HOMES = [
     ("libmosquitto", r"mosquitto\.h$|mqtt_protocol\.h$", ["client/kvctl/feed/mqtt/broker.cc"]),
     ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
-    ("OpenSSL", r"openssl/", ["wire/tls/", "wire/text/base64.cc", "server/scripts/sha1.cc", "tests/wire/tls/"]),
+    ("OpenSSL", r"openssl/", ["common/tls/", "common/text/base64.cc", "server/scripts/sha1.cc", "tests/common/tls/"]),
     ("libraft", r"raft\.h$", ["server/raft/raft_engine.cc"]),
     ("PEGTL and PCRE2", r"tao/|pcre2\.h$", ["wire/json/"]),
     ("libcurl", r"curl/", ["server/traces/"]),
@@ -146,8 +145,8 @@ HOMES = [
     ("doctest and rapidcheck", r"doctest|rapidcheck", ["tests/"]),
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]
-# The pure part owns no thread, socket, file or terminal. wire/file/ writes files, and wire/tls/ reads certificates.
-PURE = ["crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/raft/"]
+# The pure part owns no thread, socket, file or terminal. common/file/ writes files, and common/tls/ reads certificates.
+PURE = ["common/", "crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/raft/"]
 IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|semaphore$|fstream$|filesystem$|iostream$|random$"
           r"|sys/|netinet/|arpa/|pthread\.h$|unistd\.h$|fcntl\.h$|poll\.h$|time\.h$")
 # Third-party headers that crdt/ may see; headers without a slash or suffix are the standard library's.
@@ -170,7 +169,7 @@ def broken_rule(file, quoted, included):
             return f"only {', '.join(homes)} may see {library}"
     if file.startswith("wire/messages") and re.match(r"capnp/|kj/|.*\.capnp\.h$", included):
         return "the plain message structs do not see Cap'n Proto"
-    if not quoted and starts(file, PURE) and not starts(file, ["wire/file/", "wire/tls/"]) and re.match(IMPURE, included):
+    if not quoted and starts(file, PURE) and not starts(file, ["common/file/", "common/tls/"]) and re.match(IMPURE, included):
         return "the pure part owns no threads, sockets, files or clocks"
     if not quoted and file.startswith("crdt/") and not re.match(CRDT_MAY_SEE, included):
         return "crdt/ sees the standard library, boost/container and xxhash only"
@@ -213,7 +212,7 @@ def self_test():
         ("storage/disk/segment_log.cc", '#include "storage/rocksdb/slice.h"'),
         ("wire/messages.h", "#include <capnp/message.h>"),
         ("server/net/tls_connection.cc", "#include <openssl/ssl.h>"),
-        ("wire/tls/channel.cc", '#include "server/config/config.h"'),
+        ("common/tls/channel.cc", '#include "server/config/config.h"'),
         ("wire/messages.h", '#include "wire/codec.h"'),
         ("server/replica/replica.cc", '#include "wire/codec.h"'),
         ("server/replica/replica.cc", '#include "storage/memory_store.h"'),

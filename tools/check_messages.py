@@ -71,7 +71,7 @@ def self_test() -> int:
 def main() -> int:
     if sys.argv[1:] == ["--self-test"]:
         return self_test()
-    folders = (ROOT / folder for folder in ("server", "storage", "client", "wire"))
+    folders = (ROOT / folder for folder in ("server", "storage", "client", "wire", "common"))
     files = sorted(path for folder in folders for path in folder.rglob("*") if path.suffix in (".cc", ".h"))
     wrong = problems(PAGE.read_text(), "\n".join(path.read_text() for path in files), ALERTS.read_text())
     for reason in wrong:

@@ -7,17 +7,6 @@ starling_library(starling_trace_context
     trace_context.cc
   DEPS starling_crdt)
 
-# Encodings and glob patterns. The client library uses only the headers that have no source file.
-starling_library(starling_text
-  SOURCES
-    text/base64.cc
-    text/glob.cc
-  DEPS lib::openssl)
-
-starling_library(starling_file
-  SOURCES
-    file/atomic_file.cc)
-
 # peer.capnp -> generated/wire/peer.capnp.{h,c++}
 set(generated_dir ${PROJECT_BINARY_DIR}/generated)
 file(MAKE_DIRECTORY ${generated_dir}/wire)
@@ -51,7 +40,6 @@ starling_library(starling_wire
 target_include_directories(starling_wire PRIVATE ${generated_dir})
 add_dependencies(starling_wire starling_generated)
 
-add_subdirectory(tls)
 if(NOT STARLING_CLIENT_ONLY)
   add_subdirectory(json)
   add_subdirectory(rdb)

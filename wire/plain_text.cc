@@ -1,6 +1,6 @@
 #include "wire/plain_text.h"
 
-#include "wire/text/utf8.h"
+#include "common/text/utf8.h"
 
 namespace starling::wire {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "common/text/hex.h"
 #include "crdt/varint.h"
-#include "wire/text/hex.h"
 
 namespace starling::wire {
 namespace {

@@ -15,7 +15,7 @@
 #include <fmt/ranges.h>
 
 #include "bench/kvbench/failure.h"
-#include "wire/text/utf8.h"
+#include "common/text/utf8.h"
 
 namespace starling::bench {
 namespace {

@@ -27,9 +27,9 @@
 
 #include "client/src/endpoints.h"
 #include "client/src/session_tokens.h"
+#include "common/tls/channel.h"
 #include "wire/frame.h"
 #include "wire/messages.h"
-#include "wire/tls/channel.h"
 
 namespace starling {
 

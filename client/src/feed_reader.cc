@@ -5,8 +5,8 @@
 #include <ranges>
 #include <utility>
 
+#include "common/text/hex.h"
 #include "crdt/origin_stream.h"
-#include "wire/text/hex.h"
 
 namespace starling {
 namespace {

@@ -11,7 +11,7 @@
 
 #include "client/src/pipelines.h"
 #include "client/src/wakeup.h"
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling {
 namespace {

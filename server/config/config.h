@@ -11,12 +11,12 @@
 #include <string_view>
 #include <vector>
 
+#include "common/tls/context.h"
 #include "server/config/address.h"
 #include "server/config/flags.h"
 #include "server/config/url.h"
 #include "server/replica/base/config.h"
 #include "server/resp/settings.h"
-#include "wire/tls/context.h"
 
 namespace starling {
 

@@ -5,9 +5,9 @@
 #include <sstream>
 #include <vector>
 
+#include "common/text/editor_text.h"
 #include "server/config/config_file.h"
 #include "server/config/text_file.h"
-#include "wire/text/editor_text.h"
 
 namespace starling {
 namespace {

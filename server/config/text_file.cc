@@ -11,8 +11,8 @@
 #include <tuple>
 #include <unistd.h>
 
-#include "wire/file/atomic_file.h"
-#include "wire/text/editor_text.h"
+#include "common/file/atomic_file.h"
+#include "common/text/editor_text.h"
 
 namespace starling {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/text/percent.h"
+#include "common/text/percent.h"
 
 namespace starling::http {
 

@@ -1,8 +1,8 @@
 // The parts of /health that describe the other nodes (docs/reference/kvd.md).
 #pragma once
 
+#include "common/text/json_writer.h"
 #include "server/telemetry/node_status.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::http {
 

@@ -5,7 +5,7 @@
 
 #include <microhttpd.h>
 
-#include "wire/tls/context.h"
+#include "common/tls/context.h"
 
 namespace starling::http {
 

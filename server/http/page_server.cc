@@ -3,10 +3,10 @@
 #include <charconv>
 #include <utility>
 
+#include "common/text/glob.h"
+#include "common/text/json_writer.h"
+#include "common/text/utf8.h"
 #include "server/http/web_files.h"
-#include "wire/text/glob.h"
-#include "wire/text/json_writer.h"
-#include "wire/text/utf8.h"
 
 namespace starling::http {
 namespace {

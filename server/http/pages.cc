@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <numeric>
 
+#include "common/text/json_writer.h"
 #include "server/config/config.h"
 #include "server/http/cluster_json.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::http {
 namespace {

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <unistd.h>
 
-#include "wire/tls/channel.h"
+#include "common/tls/channel.h"
 
 namespace starling::http {
 namespace {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/tls/channel.h"
 #include "server/resp/access/native_permissions.h"
 #include "wire/codec.h"
 #include "wire/restore.h"
-#include "wire/tls/channel.h"
 #include "wire/trace_context.h"
 
 namespace starling::net {

@@ -11,7 +11,7 @@
 #include <asio/executor_work_guard.hpp>
 #include <asio/post.hpp>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "server/net/tcp_connection.h"
 #include "server/runtime/worker.h"
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "common/tls/channel.h"
 #include "wire/codec.h"
-#include "wire/tls/channel.h"
 
 namespace starling::net {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "crdt/free_buffer.h"
-#include "wire/tls/channel.h"
+#include "common/free_buffer.h"
+#include "common/tls/channel.h"
 
 namespace starling::net {
 namespace {

@@ -4,10 +4,10 @@
 #include <memory>
 #include <string>
 
+#include "common/tls/context.h"
 #include "server/net/connection.h"
 #include "server/net/tls_loop.h"
 #include "server/telemetry/metrics.h"
-#include "wire/tls/context.h"
 
 namespace starling::net {
 

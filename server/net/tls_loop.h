@@ -11,8 +11,8 @@
 #include <asio/io_context.hpp>
 #include <asio/steady_timer.hpp>
 
+#include "common/tls/channel.h"
 #include "server/net/socket_set.h"
-#include "wire/tls/channel.h"
 
 namespace starling::net {
 

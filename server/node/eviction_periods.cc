@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/file/atomic_file.h"
 #include "server/config/text_file.h"
-#include "wire/file/atomic_file.h"
 
 namespace starling {
 

@@ -5,11 +5,11 @@
 #include <iterator>
 #include <utility>
 
+#include "common/text/glob.h"
+#include "common/text/json_writer.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/objects/keyspace.h"
 #include "server/resp/access/native_permissions.h"
-#include "wire/text/glob.h"
-#include "wire/text/json_writer.h"
 
 namespace starling {
 namespace {

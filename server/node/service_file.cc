@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "common/file/atomic_file.h"
 #include "server/config/text_file.h"
-#include "wire/file/atomic_file.h"
 
 namespace starling {
 

@@ -3,11 +3,11 @@
 #include <filesystem>
 #include <string_view>
 
+#include "common/tls/password.h"
 #include "server/resp/users_file.h"
 #include "server/security/access_tools.h"
 #include "server/security/first_users.h"
 #include "server/security/tls_files.h"
-#include "wire/tls/password.h"
 
 namespace starling {
 namespace {

@@ -1,8 +1,8 @@
 #include "server/replica/feed_cursor.h"
 
+#include "common/text/hex.h"
 #include "crdt/origin_stream.h"
 #include "crdt/varint.h"
-#include "wire/text/hex.h"
 
 namespace starling::replica {
 namespace {

@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/hex.h"
+#include "common/text/json_writer.h"
 #include "crdt/varint.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/replica_impl.h"
-#include "wire/text/hex.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 namespace {

@@ -7,11 +7,11 @@
 #include <cmath>
 #include <cstdlib>
 
+#include "common/text/glob.h"
 #include "crdt/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/refusals.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

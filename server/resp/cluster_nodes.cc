@@ -5,10 +5,10 @@
 #include <tuple>
 #include <utility>
 
+#include "common/text/hex.h"
 #include "server/replica/shards/shards.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
-#include "wire/text/hex.h"
 
 namespace starling::resp {
 

@@ -6,8 +6,8 @@
 #include <ranges>
 #include <utility>
 
-#include "wire/text/hex.h"
-#include "wire/text/utf8.h"
+#include "common/text/hex.h"
+#include "common/text/utf8.h"
 
 namespace starling::resp {
 namespace {

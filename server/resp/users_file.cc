@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/editor_text.h"
 #include "common/try.h"
-#include "wire/text/editor_text.h"
 
 namespace starling::resp {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <openssl/evp.h>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::scripts {
 

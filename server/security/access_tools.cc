@@ -3,8 +3,8 @@
 #include <sys/stat.h>
 #include <utility>
 
+#include "common/tls/password.h"
 #include "server/config/text_file.h"
-#include "wire/tls/password.h"
 
 namespace starling {
 

@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/editor_text.h"
 #include "server/config/text_file.h"
-#include "wire/text/editor_text.h"
 
 namespace starling {
 namespace {

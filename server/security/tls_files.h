@@ -10,13 +10,13 @@
 #include <string>
 #include <vector>
 
+#include "common/tls/certificate.h"
+#include "common/tls/context.h"
 #include "server/config/config.h"
 #include "server/net/tls_connection.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
-#include "wire/tls/certificate.h"
-#include "wire/tls/context.h"
 
 namespace starling {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/text/json_writer.h"
+#include "common/text/json_writer.h"
 
 namespace starling {
 namespace {

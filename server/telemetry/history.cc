@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "wire/text/json_writer.h"
+#include "common/text/json_writer.h"
 
 namespace starling {
 

@@ -6,7 +6,7 @@
 #include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/base_sink.h>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling {
 namespace {

@@ -8,10 +8,10 @@
 
 #include <nlohmann/json.hpp>
 
-#include "wire/text/hex.h"
-#include "wire/text/json_writer.h"
-#include "wire/text/percent.h"
-#include "wire/text/utf8.h"
+#include "common/text/hex.h"
+#include "common/text/json_writer.h"
+#include "common/text/percent.h"
+#include "common/text/utf8.h"
 
 namespace starling::traces {
 namespace {

@@ -12,8 +12,8 @@
 
 #include <fmt/format.h>
 
+#include "common/free_buffer.h"
 #include "common/try.h"
-#include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/position_file.h"
 

@@ -6,8 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "common/free_buffer.h"
 #include "common/try.h"
-#include "crdt/free_buffer.h"
 #include "storage/disk/errors.h"
 #include "storage/disk/segment_log.h"
 

@@ -4,9 +4,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "common/file/atomic_file.h"
 #include "common/try.h"
 #include "storage/disk/errors.h"
-#include "wire/file/atomic_file.h"
 
 namespace starling {
 namespace {

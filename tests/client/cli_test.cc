@@ -16,8 +16,8 @@
 #include "client/kvctl/commands/parse.h"
 #include "client/kvctl/import/text/ndjson.h"
 #include "client/src/convert.h"
-#include "wire/text/base64.h"
-#include "wire/text/utf8.h"
+#include "common/text/base64.h"
+#include "common/text/utf8.h"
 
 namespace starling::cli {
 namespace {

@@ -1,4 +1,4 @@
-#include "wire/file/atomic_file.h"
+#include "common/file/atomic_file.h"
 
 #include <filesystem>
 #include <fstream>

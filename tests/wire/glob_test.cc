@@ -1,4 +1,4 @@
-#include "wire/text/glob.h"
+#include "common/text/glob.h"
 
 #include <algorithm>
 #include <chrono>

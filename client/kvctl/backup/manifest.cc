@@ -13,8 +13,8 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/directory.h"
+#include "common/file/atomic_file.h"
 #include "common/try.h"
-#include "wire/file/atomic_file.h"
 
 namespace starling::backup {
 namespace {

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "client/kvctl/backup/reading.h"
+#include "common/text/glob.h"
 #include "wire/shard/slots.h"
-#include "wire/text/glob.h"
 
 namespace starling::backup {
 

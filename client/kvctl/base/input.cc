@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "common/text/hex.h"
 #include "common/try.h"
-#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {

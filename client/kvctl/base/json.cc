@@ -2,8 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
-#include "wire/text/base64.h"
-#include "wire/text/utf8.h"
+#include "common/text/base64.h"
+#include "common/text/utf8.h"
 
 namespace starling::cli {
 namespace {

@@ -13,7 +13,7 @@
 #include <termios.h>
 
 #include "client/kvctl/base/terminal.h"
-#include "wire/text/editor_text.h"
+#include "common/text/editor_text.h"
 
 namespace starling::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/terminal.h"
-#include "wire/text/base64.h"
+#include "common/text/base64.h"
 
 namespace starling::cli {
 namespace {

@@ -10,7 +10,7 @@
 
 #include <fmt/format.h>
 
-#include "wire/text/utf8.h"
+#include "common/text/utf8.h"
 
 namespace starling::cli {
 namespace {

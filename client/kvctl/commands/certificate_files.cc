@@ -4,9 +4,9 @@
 #include <string_view>
 
 #include "client/kvctl/base/input.h"
+#include "common/file/atomic_file.h"
+#include "common/tls/password.h"
 #include "common/try.h"
-#include "wire/file/atomic_file.h"
-#include "wire/tls/password.h"
 
 namespace starling::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "wire/tls/certificate.h"
+#include "common/tls/certificate.h"
 
 namespace starling::cli {
 

@@ -15,7 +15,7 @@
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "wire/text/editor_text.h"
+#include "common/text/editor_text.h"
 
 namespace starling::cli {
 namespace {

@@ -17,7 +17,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "wire/text/utf8.h"
+#include "common/text/utf8.h"
 
 namespace starling::cli {
 namespace {

@@ -12,7 +12,7 @@
 #define TOML_ASSERT(condition) static_assert(true)  // NOLINT(cppcoreguidelines-macro-usage)
 #include <toml++/toml.h>
 
-#include "wire/file/atomic_file.h"
+#include "common/file/atomic_file.h"
 
 namespace starling::cli {
 namespace {

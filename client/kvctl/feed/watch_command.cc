@@ -15,8 +15,8 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/read_position.h"
 #include "client/kvctl/feed/service.h"
+#include "common/file/atomic_file.h"
 #include "common/try.h"
-#include "wire/file/atomic_file.h"
 
 namespace starling::cli {
 namespace {

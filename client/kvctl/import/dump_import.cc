@@ -13,7 +13,7 @@
 #include "client/kvctl/load/import_messages.h"
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::cli {
 namespace {

@@ -22,8 +22,8 @@
 #include "client/kvctl/load/import_options.h"
 #include "client/kvctl/redis/live_source.h"
 #include "client/kvctl/redis/replication/replica.h"
+#include "common/text/hex.h"
 #include "common/try.h"
-#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {

@@ -15,7 +15,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/load/import_messages.h"
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::cli {
 namespace {

@@ -9,8 +9,8 @@
 #include <string_view>
 #include <utility>
 
+#include "common/text/glob.h"
 #include "wire/shard/slots.h"
-#include "wire/text/glob.h"
 
 namespace starling::cli {
 

@@ -13,7 +13,7 @@
 #include <zstd.h>
 
 #include "client/kvctl/os/temporary_file.h"
-#include "wire/text/editor_text.h"
+#include "common/text/editor_text.h"
 
 namespace starling {
 namespace {

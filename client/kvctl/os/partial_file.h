@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "client/kvctl/os/removal_on_signal.h"
-#include "wire/file/atomic_file.h"
+#include "common/file/atomic_file.h"
 
 namespace starling {
 

@@ -5,8 +5,8 @@
 #include <thread>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "common/try.h"
-#include "wire/text/glob.h"
 
 namespace starling::migration {
 

@@ -12,8 +12,8 @@
 
 #include "client/kvctl/redis/redis_error.h"
 #include "client/kvctl/redis/redis_url.h"
+#include "common/tls/channel.h"
 #include "wire/resp/reply_parser.h"
-#include "wire/tls/channel.h"
 
 namespace starling::migration {
 

@@ -5,8 +5,8 @@
 #include <system_error>
 #include <utility>
 
+#include "common/text/percent.h"
 #include "common/try.h"
-#include "wire/text/percent.h"
 
 namespace starling::migration {
 namespace {

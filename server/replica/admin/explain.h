@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/text/json_writer.h"
 #include "crdt/cell_key.h"
 #include "crdt/json/reader.h"
 #include "server/replica/conflicts/conflict_report.h"
@@ -12,7 +13,6 @@
 #include "server/replica/replication/members.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/state_machine/group.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 

@@ -4,7 +4,7 @@
 
 #include <string_view>
 
-#include "wire/text/json_writer.h"
+#include "common/text/json_writer.h"
 
 namespace starling::replica {
 

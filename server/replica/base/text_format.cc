@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <cstdio>
 
-#include "wire/text/hex.h"
-#include "wire/text/utf8.h"
+#include "common/text/hex.h"
+#include "common/text/utf8.h"
 
 namespace starling::replica {
 

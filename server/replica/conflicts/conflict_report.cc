@@ -2,11 +2,11 @@
 
 #include <string_view>
 
+#include "common/text/hex.h"
+#include "common/text/utf8.h"
 #include "crdt/stream.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/text_format.h"
-#include "wire/text/hex.h"
-#include "wire/text/utf8.h"
 
 namespace starling::replica {
 namespace {

@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "common/text/hex.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
-#include "wire/text/hex.h"
 
 namespace starling::replica {
 

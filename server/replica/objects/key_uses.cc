@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "common/free_buffer.h"
 #include "crdt/cell_key.h"
-#include "crdt/free_buffer.h"
 #include "crdt/varint.h"
 #include "server/replica/base/splitmix.h"
 

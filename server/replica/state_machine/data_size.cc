@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "server/replica/memtable/cells/counts.h"

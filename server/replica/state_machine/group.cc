@@ -5,8 +5,8 @@
 #include <span>
 #include <utility>
 
+#include "common/free_buffer.h"
 #include "common/try.h"
-#include "crdt/free_buffer.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 
 namespace starling::replica {
 namespace {

@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "common/text/json_writer.h"
 #include "server/raft/settings.h"
 #include "server/replica/problem.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 

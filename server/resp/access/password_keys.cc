@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::resp {
 namespace {

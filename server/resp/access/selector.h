@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "server/resp/access/command_catalog.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 

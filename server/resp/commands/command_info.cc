@@ -6,11 +6,11 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "crdt/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/table/command_keys.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "crdt/string.h"
 #include "server/resp/access/user_changes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/settings.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

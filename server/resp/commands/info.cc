@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "common/text/hex.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
-#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "crdt/deadline.h"
 #include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
@@ -16,7 +17,6 @@
 #include "server/resp/values/expire_time.h"
 #include "server/resp/values/internal_texts.h"
 #include "server/resp/values/redis_type.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

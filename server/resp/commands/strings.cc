@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "common/text/hex.h"
 #include "crdt/deadline.h"
 #include "crdt/origin_stream.h"
 #include "crdt/string.h"
@@ -16,7 +17,6 @@
 #include "server/resp/protocol/text.h"
 #include "server/resp/server.h"
 #include "server/resp/values/expire_time.h"
-#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {

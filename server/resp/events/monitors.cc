@@ -7,10 +7,10 @@
 #include <string>
 #include <string_view>
 
+#include "common/text/hex.h"
 #include "server/resp/call.h"
 #include "server/resp/scripting/scripts.h"
 #include "server/resp/session/session.h"
-#include "wire/text/hex.h"
 
 namespace starling::resp {
 namespace {

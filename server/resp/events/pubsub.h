@@ -8,10 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "common/text/glob.h"
 #include "server/replica/replication/channels.h"
 #include "server/resp/backend.h"
 #include "server/resp/events/push_budget.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 

@@ -3,7 +3,7 @@
 #include <cstddef>
 #include <optional>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "crdt/sorted_set.h"
 #include "crdt/varint.h"
 

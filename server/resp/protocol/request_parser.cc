@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "server/resp/protocol/inline_arguments.h"
 #include "server/resp/protocol/short_line.h"
 

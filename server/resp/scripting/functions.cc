@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/text/glob.h"
 #include "common/try.h"
 #include "crdt/string.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
 #include "wire/rdb/payload.h"
-#include "wire/text/glob.h"
 
 namespace starling::resp {
 namespace {

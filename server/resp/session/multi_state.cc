@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "crdt/mutants.h"
 #include "server/replica/state_machine/strong_state.h"
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "server/resp/server.h"
 
 namespace starling::resp {

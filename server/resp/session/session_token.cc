@@ -2,9 +2,9 @@
 
 #include <utility>
 
+#include "common/text/hex.h"
 #include "crdt/entry.h"
 #include "crdt/varint.h"
-#include "wire/text/hex.h"
 
 namespace starling::resp {
 

@@ -6,7 +6,7 @@
 #include <cstdlib>
 #include <string>
 
-#include "wire/text/glob.h"
+#include "common/text/glob.h"
 
 namespace starling::resp {
 

@@ -5,7 +5,7 @@
 #include <tuple>
 #include <utility>
 
-#include "crdt/free_buffer.h"
+#include "common/free_buffer.h"
 #include "crdt/sorted_set.h"
 #include "crdt/string.h"
 #include "server/replica/objects/counted_register.h"

@@ -6,9 +6,9 @@
 #include <lua.hpp>
 #include <strings.h>
 
+#include "common/text/hex.h"
 #include "server/scripts/libraries/json.h"
 #include "server/scripts/libraries/output.h"
-#include "wire/text/hex.h"
 
 namespace starling::scripts {
 namespace {

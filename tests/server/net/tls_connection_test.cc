@@ -5,8 +5,8 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/common/tls/tls_pair.h"
 #include "tests/server/support/fakes.h"
-#include "tests/wire/tls/tls_pair.h"
 
 namespace starling::net {
 namespace {

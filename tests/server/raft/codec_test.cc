@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::strong {
 namespace {

@@ -2,8 +2,8 @@
 #include <cstdio>
 #include <string>
 
+#include "common/text/json_writer.h"
 #include "server/resp/table/command_table.h"
-#include "wire/text/json_writer.h"
 
 namespace {
 

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "common/tls/password.h"
 #include "server/resp/access/access_tools.h"
-#include "wire/tls/password.h"
 
 namespace starling::test {
 

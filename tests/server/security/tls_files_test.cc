@@ -5,9 +5,9 @@
 
 #include <doctest/doctest.h>
 
+#include "tests/common/tls/tls_pair.h"
 #include "tests/server/support/fakes.h"
 #include "tests/support/temp_dir.h"
-#include "tests/wire/tls/tls_pair.h"
 
 namespace starling {
 namespace {

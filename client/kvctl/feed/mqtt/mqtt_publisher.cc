@@ -15,9 +15,9 @@
 #include "client/kvctl/feed/mqtt/mqtt_loops.h"
 #include "client/kvctl/feed/mqtt/mqtt_session.h"
 #include "client/kvctl/os/random_id.h"
+#include "common/text/hex.h"
+#include "common/text/percent.h"
 #include "common/try.h"
-#include "wire/text/hex.h"
-#include "wire/text/percent.h"
 
 namespace starling::cli {
 namespace {

@@ -18,8 +18,8 @@
 
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/feed/mqtt/mqtt_cluster.h"
+#include "common/text/hex.h"
 #include "crdt/origin_stream.h"
-#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {

@@ -11,8 +11,8 @@
 
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/random_id.h"
+#include "common/text/hex.h"
 #include "crdt/origin_stream.h"
-#include "wire/text/hex.h"
 
 namespace starling::cli {
 namespace {

@@ -9,8 +9,8 @@
 
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/import/text/json_records.h"
+#include "common/text/base64.h"
 #include "common/try.h"
-#include "wire/text/base64.h"
 
 namespace starling::cli {
 namespace {

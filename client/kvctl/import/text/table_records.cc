@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/terminal.h"
-#include "wire/text/utf8.h"
+#include "common/text/utf8.h"
 
 namespace starling::cli {
 namespace {

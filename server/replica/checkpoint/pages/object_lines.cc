@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "common/text/utf8.h"
 #include "crdt/deadline.h"
 #include "crdt/hyperloglog.h"
 #include "crdt/list.h"
@@ -16,7 +17,6 @@
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/cells/counts.h"
-#include "wire/text/utf8.h"
 
 namespace starling::replica {
 namespace {

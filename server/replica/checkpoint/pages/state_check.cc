@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/text/json_writer.h"
 #include "common/try.h"
 #include "crdt/varint.h"
 #include "server/replica/base/bytes_json.h"
@@ -9,7 +10,6 @@
 #include "server/replica/base/row_keys.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/memtable/stored/stored_object.h"
-#include "wire/text/json_writer.h"
 
 namespace starling::replica {
 namespace {

@@ -4,8 +4,8 @@
 #include <string>
 #include <variant>
 
+#include "common/free_buffer.h"
 #include "crdt/cell.h"
-#include "crdt/free_buffer.h"
 #include "server/replica/memtable/cells/page.h"
 
 namespace starling::replica {

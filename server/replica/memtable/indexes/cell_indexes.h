@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "common/free_buffer.h"
 #include "crdt/cell_key.h"
-#include "crdt/free_buffer.h"
 #include "server/replica/memtable/cells/cell_view.h"
 #include "server/replica/memtable/indexes/backfills.h"
 #include "server/replica/memtable/indexes/index_cache.h"

@@ -1,4 +1,4 @@
-#include "wire/tls/context.h"
+#include "common/tls/context.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -12,8 +12,8 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+#include "common/tls/openssl.h"
 #include "common/try.h"
-#include "wire/tls/openssl.h"
 
 namespace starling::tls {
 namespace {

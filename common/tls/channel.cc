@@ -1,4 +1,4 @@
-#include "wire/tls/channel.h"
+#include "common/tls/channel.h"
 
 #include <algorithm>
 #include <climits>
@@ -9,7 +9,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "wire/tls/openssl.h"
+#include "common/tls/openssl.h"
 
 namespace starling::tls {
 

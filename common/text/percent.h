@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling {
 

@@ -1,11 +1,11 @@
-#include "wire/tls/channel.h"
+#include "common/tls/channel.h"
 
 #include <utility>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
-#include "tests/wire/tls/tls_pair.h"
+#include "tests/common/tls/tls_pair.h"
 
 namespace starling::tls {
 namespace {

@@ -1,4 +1,4 @@
-#include "wire/text/base64.h"
+#include "common/text/base64.h"
 
 #include <utility>
 

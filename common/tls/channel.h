@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "wire/tls/context.h"
+#include "common/tls/context.h"
 
 namespace starling::tls {
 

@@ -1,4 +1,4 @@
-#include "wire/tls/password.h"
+#include "common/tls/password.h"
 
 #include <array>
 #include <cstdint>
@@ -10,7 +10,7 @@
 #include <openssl/rand.h>
 
 #include "common/check.h"
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling::tls {
 namespace {

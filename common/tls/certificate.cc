@@ -1,4 +1,4 @@
-#include "wire/tls/certificate.h"
+#include "common/tls/certificate.h"
 
 #include <algorithm>
 #include <arpa/inet.h>
@@ -10,7 +10,7 @@
 #include <openssl/x509v3.h>
 #include <strings.h>
 
-#include "wire/tls/openssl.h"
+#include "common/tls/openssl.h"
 
 namespace starling::tls {
 namespace {

@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include "wire/tls/certificate.h"
-#include "wire/tls/channel.h"
+#include "common/tls/certificate.h"
+#include "common/tls/channel.h"
 
 namespace starling::test {
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "wire/text/hex.h"
+#include "common/text/hex.h"
 
 namespace starling {
 

@@ -1,6 +1,6 @@
-#include "wire/tls/certificate.h"
+#include "common/tls/certificate.h"
 
-#include "tests/wire/tls/tls_pair.h"
+#include "tests/common/tls/tls_pair.h"
 
 namespace starling::tls {
 namespace {

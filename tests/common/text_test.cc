@@ -3,10 +3,10 @@
 
 #include <doctest/doctest.h>
 
-#include "wire/text/base64.h"
-#include "wire/text/hex.h"
-#include "wire/text/percent.h"
-#include "wire/text/utf8.h"
+#include "common/text/base64.h"
+#include "common/text/hex.h"
+#include "common/text/percent.h"
+#include "common/text/utf8.h"
 
 namespace starling::test {
 
