@@ -3,7 +3,7 @@
 #   commands/  the command table, the parser, the help, and the small commands
 #   backup/    backup and restore
 #   export/    export to a file or to a Redis
-#   feed/      follows the change feed: watch, the mirror of an edge, and the MQTT bridge
+#   feed/      follows the change feed: watch; mirror/ copies for an edge, and mqtt/ is the bridge
 #   import/    import from files and servers; text/ reads NDJSON, JSON and CSV
 #   follow/    applies the replication stream of a Redis, or an append-only file
 #   load/      shared by all imports: options, the journal, and writing keys to a node
