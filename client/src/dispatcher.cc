@@ -109,8 +109,12 @@ std::shared_ptr<Dispatcher> Dispatcher::start(const asio::any_io_executor& execu
 }
 
 std::shared_ptr<Dispatcher> Dispatcher::sibling(const asio::any_io_executor& executor) const {
-  std::shared_ptr<Dispatcher> self(new Dispatcher(executor, options_, state_));
-  Options options = options_;
+  return sibling(executor, options_);
+}
+
+std::shared_ptr<Dispatcher> Dispatcher::sibling(const asio::any_io_executor& executor,
+                                                Options options) const {
+  std::shared_ptr<Dispatcher> self(new Dispatcher(executor, options, state_));
   {
     const std::lock_guard lock(state_->mutex);
     std::vector<EndpointStatus> known = seed_->router->status();
@@ -137,6 +141,29 @@ void Dispatcher::keep_spare(std::shared_ptr<Dispatcher> spare) {
   } else {
     spares_.push_back(std::move(spare));
   }
+}
+
+std::shared_ptr<Dispatcher> Dispatcher::for_database(std::uint8_t db) {
+  if (db == 0 || closed_) {
+    return shared_from_this();
+  }
+  auto& dispatcher = databases_[db];
+  if (!dispatcher) {
+    dispatcher = sibling(strand_);
+  }
+  return dispatcher;
+}
+
+std::shared_ptr<Dispatcher> Dispatcher::for_renewals() {
+  if (closed_) {
+    return shared_from_this();
+  }
+  if (!renewals_) {
+    Options options = options_;
+    options.deadline_limits_silence = false;  // a renewal must end within the TTL
+    renewals_ = sibling(strand_, std::move(options));
+  }
+  return renewals_;
 }
 
 Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options,
@@ -186,6 +213,9 @@ void Dispatcher::submit(std::vector<Command> commands, const CallOptions& option
   if (const auto& trace = options.trace ? options.trace : options_.trace) {
     call.request.trace = wire::Trace{trace->traceparent, trace->baggage, trace->begins};
   }
+  if (commands.size() == 1 && commands.front().code == CommandCode::pipeline) {
+    call.db = std::exchange(commands.front().db, 0);
+  }
   call.request.commands = to_wire(std::move(commands));
   asio::post(strand_, [self = shared_from_this(), call = std::move(call)]() mutable {
     if (call.stop.stop_possible()) {
@@ -202,6 +232,12 @@ void Dispatcher::close() {
     self->tick_timer_.cancel();
     for (const auto& spare : std::exchange(self->spares_, {})) {
       spare->close();
+    }
+    for (const auto& [db, dispatcher] : std::exchange(self->databases_, {})) {
+      dispatcher->close();
+    }
+    if (const auto renewals = std::exchange(self->renewals_, nullptr)) {
+      renewals->close();
     }
     for (const TargetPtr& target : self->targets()) {
       target->router->close();

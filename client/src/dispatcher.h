@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -37,6 +38,11 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   // A sibling within this strand, for a call that occupies its connection. Only on the strand.
   [[nodiscard]] std::shared_ptr<Dispatcher> take_spare();
   void keep_spare(std::shared_ptr<Dispatcher> spare);
+  // Siblings within this strand that close with this dispatcher. Only on the strand.
+  // A Redis session serves one database, because a node may refuse the SELECT that leaves it.
+  [[nodiscard]] std::shared_ptr<Dispatcher> for_database(std::uint8_t db);
+  // Answers to other calls would hide that a node does not answer the renewals of locks.
+  [[nodiscard]] std::shared_ptr<Dispatcher> for_renewals();
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view bytes);
@@ -66,6 +72,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
 
   Dispatcher(const asio::any_io_executor& executor, Options options,
              std::shared_ptr<ClientState> state);
+  [[nodiscard]] std::shared_ptr<Dispatcher> sibling(const asio::any_io_executor& executor,
+                                                    Options options) const;
 
   // A call.
   void dispatch(Call call);
@@ -111,6 +119,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   bool closed_ = false;
   std::stop_source closing_;
   std::vector<std::shared_ptr<Dispatcher>> spares_;  // idle ones
+  std::map<std::uint8_t, std::shared_ptr<Dispatcher>> databases_;
+  std::shared_ptr<Dispatcher> renewals_;
 };
 
 }  // namespace starling

@@ -10,6 +10,7 @@
 #include <asio/write.hpp>
 
 #include "client/src/convert.h"
+#include "client/src/pipelines.h"
 #include "crdt/entry.h"
 #include "wire/codec.h"
 
@@ -170,13 +171,26 @@ void Engine::send(Call& call) {
   if (!call.keeps_session) {
     request.token.clear();
   }
-  wire::ClientMessage message(std::move(request));
-  output_ += wire::encode(message);
-  request = std::get<wire::Request>(std::move(message));
+  // A pipeline goes on after a refused SELECT, so the session must be in its database before. The
+  // node may have replaced an idle session, so a call that cannot be repeated always checks.
+  const bool has_selected = std::exchange(call.has_selected, false);
+  call.only_selects = call.db != 0 && !(selected_ && (has_selected || call.retry_elsewhere));
+  if (call.only_selects) {
+    wire::Request select = request;
+    select.commands = to_wire({pipeline_of({}, request.commands.front().key, call.db)});
+    select.commands.front().db = 0;
+    output_ += wire::encode(wire::ClientMessage(std::move(select)));
+  } else {
+    wire::ClientMessage message(std::move(request));
+    output_ += wire::encode(message);
+    request = std::get<wire::Request>(std::move(message));
+  }
   call.sent = true;
   call.delayed = false;
   call.sent_at = Clock::now();
-  count_attempt(call);
+  if (!has_selected) {
+    count_attempt(call);
+  }
   ++in_flight_;
 }
 
@@ -265,6 +279,10 @@ void Engine::answered(wire::Response response) {
       return;
     }
   }
+  if (wanted && call->second.is_pipeline() && response.results.size() == 1) {
+    pipeline_answered(call, from_wire(std::move(response)));
+    return;
+  }
   serves();
   if (!wanted) {
     return;  // the call has already failed, for example at its deadline
@@ -274,6 +292,32 @@ void Engine::answered(wire::Response response) {
     return;
   }
   finish(call, from_wire(std::move(response)));
+}
+
+// Leaves a node that is not ready. Only the caller knows whether it may repeat the commands.
+void Engine::pipeline_answered(Calls::iterator call, Reply reply) {
+  Call& pipeline = call->second;
+  const auto* const bytes = std::get_if<std::string>(&reply.values.front());
+  std::string_view replies = bytes != nullptr ? *bytes : std::string_view();
+  if (pipeline.db != 0) {
+    selected_ = replies.starts_with(select_reply);
+    replies.remove_prefix(selected_ ? select_reply.size() : 0);
+  }
+  if (pipeline.only_selects && selected_) {
+    pipeline.has_selected = true;
+    pipeline.sent = false;
+    --in_flight_;
+    to_send_.push_back(call->first);
+    return;
+  }
+  const auto error = leading_error(replies);
+  if (error && error->code == ErrorCode::not_ready && endpoints_.size() > 1) {
+    last_error_ = *error;
+    draining_ = true;
+  } else {
+    serves();
+  }
+  finish(call, std::move(reply));
 }
 
 // Notes that the connected node serves requests, and resets the count of failures.

@@ -95,14 +95,19 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::optional<Error> refusal;       // the latest one of a node that asked for a retry
     std::optional<shard::Slot> slot;    // of its keys, if a node has named it
     unsigned redirections = 0;
-    bool is_internal = false;  // the library asks this very shard
-    std::stop_token stop;      // after a stop request the call is not sent any more
+    bool is_internal = false;   // the library asks this very shard
+    std::stop_token stop;       // after a stop request the call is not sent any more
+    std::uint8_t db = 0;        // of a pipeline, which begins with its SELECT unless it is 0
+    bool only_selects = false;  // the current attempt consists of that SELECT
+    bool has_selected = false;  // the previous attempt did, and has succeeded
 
     // Its commands may wait at the node, and no op id keeps them from running twice.
     [[nodiscard]] bool is_pipeline() const {
       return request.commands.front().code == wire::CommandCode::pipeline;
     }
-    [[nodiscard]] bool must_not_repeat() const { return sent && is_pipeline() && !retry_elsewhere; }
+    [[nodiscard]] bool must_not_repeat() const {
+      return sent && is_pipeline() && !retry_elsewhere && !only_selects;
+    }
   };
 
   // `first`: the index of the endpoint to begin with.
@@ -159,6 +164,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void count_attempt(Call& call);
   void flush();
   void answered(wire::Response response);
+  void pipeline_answered(Calls::iterator call, Reply reply);
   void note_token(const wire::Response& response, const Call* call);
   void serves();
   [[nodiscard]] std::size_t window() const { return static_cast<std::size_t>(window_); }
@@ -199,6 +205,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   bool connected_ = false;        // the handshake is finished, requests may be sent
   bool draining_ = false;         // send no more requests; disconnect after the last answer
   bool served_ = false;           // the node has served a request on this connection
+  bool selected_ = false;         // the latest SELECT on this connection has succeeded
   std::uint64_t node_ = 0;        // the id of the connected node
   std::uint64_t connection_ = 0;  // number of attempts; a handler of an older one does nothing
   std::optional<Error> drop_reason_;

@@ -136,6 +136,7 @@ void Engine::begin_attempt(const std::string& address) {
   ++connection_;
   drop_reason_.reset();
   served_ = false;
+  selected_ = false;
   draining_ = false;
   accepted_ = false;
   output_.clear();

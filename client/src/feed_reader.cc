@@ -122,13 +122,10 @@ RedisCommand FeedReader::request(const Part& part, std::size_t count) const {
   return {"CRDT.CHANGES", part.cursor, "PREFIX", options_.prefix, "COUNT", std::to_string(count)};
 }
 
-Pipelines::Answer FeedReader::send(const Part& part, std::vector<RedisCommand> commands,
+Pipelines::Answer FeedReader::send(const Part& part, const std::vector<RedisCommand>& commands,
                                    std::chrono::milliseconds transfer_time) {
-  if (options_.db != 0) {
-    commands.insert(commands.begin(), {"SELECT", std::to_string(options_.db)});
-  }
   // A node may take five seconds to answer BEHIND, and a pipeline queues behind a poll.
-  return pipelines_.send(pipeline_of(commands, part.key),
+  return pipelines_.send(pipeline_of(commands, part.key, options_.db),
                          waiting_call(dispatcher(), longest_block + transfer_time));
 }
 
@@ -305,7 +302,7 @@ asio::awaitable<Result<RedisReplies>> FeedReader::run(std::vector<RedisCommand> 
     }
     pipeline.push_back(pipeline.front());
     parts_[i].poll = nullptr;  // its cursor would lack these commands
-    const auto answer = send(parts_[i], std::move(pipeline), transfer_time);
+    const auto answer = send(parts_[i], pipeline, transfer_time);
     auto replies = co_await pipelines_.take(answer);
     replies = checked(std::move(replies));
     if (replies && replies->size() != places.size() + 2) {

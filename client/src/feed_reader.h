@@ -54,7 +54,7 @@ class FeedReader {
   [[nodiscard]] bool resume(std::string_view cursor);
   void restart();
   [[nodiscard]] RedisCommand request(const Part& part, std::size_t count) const;
-  [[nodiscard]] Pipelines::Answer send(const Part& part, std::vector<RedisCommand> commands,
+  [[nodiscard]] Pipelines::Answer send(const Part& part, const std::vector<RedisCommand>& commands,
                                        std::chrono::milliseconds transfer_time = {});
   void poll(Part& part, Clock::time_point until);
   // Returns the replies without that of SELECT, if the first and last one are pages.

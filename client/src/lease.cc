@@ -62,7 +62,7 @@ Lease::Lease(const std::shared_ptr<Dispatcher>& dispatcher, std::string key,
              const LockOptions& options)
     : dispatcher_(dispatcher),
       key_(std::move(key)),
-      owner_(random_owner()),
+      owner_prefix_(random_owner() + ":"),
       db_(options.db),
       ttl_(options.ttl),
       release_timeout_(std::min(ttl_, dispatcher->options().deadline)) {}
@@ -115,15 +115,21 @@ asio::awaitable<Result<bool>> Lease::try_acquire(std::shared_ptr<Dispatcher> dis
     co_return std::unexpected(strong.error());
   }
   const auto owner = Decoder<FromRedis<std::optional<std::string>>>::decode_value(reply->values[1]);
-  if (!owner || owner->value_or(owner_) != owner_) {
+  if (!owner || !owner->value_or(owner_prefix_).starts_with(owner_prefix_)) {
     co_return owner ? Result<bool>(false) : std::unexpected(owner.error());
   }
 
+  // Renewals need an open connection: a handshake with a node that hangs may outlast the TTL.
+  CallOptions connect = lock_call(std::min(ttl_ / 3, time_until(deadline)), stop);
+  connect.session = false;
+  const auto connected = wakeup.submit(*dispatcher->for_renewals(), {strong_query()}, connect);
+
   // An earlier attempt whose answer was lost may have set the key.
+  owner_ = owner_prefix_ + std::to_string(++attempts_);
   const Command count = redis(CommandCode::redis, texts("INCR", fence_key(key_)));
   const auto sent_at = Clock::now();
   answer = submit(
-      {release_command(),
+      {redis(CommandCode::redis, texts("DELIFEQ", key_, owner->value_or(owner_))),
        redis(CommandCode::redis, texts("SET", key_, owner_, "NX", "PX", ttl_text(ttl_))), count});
   reply = co_await wakeup.take(answer);
   if (const auto strong = check_strong(reply); !strong) {
@@ -137,6 +143,7 @@ asio::awaitable<Result<bool>> Lease::try_acquire(std::shared_ptr<Dispatcher> dis
   if (!is_set || !token) {
     co_return std::unexpected(is_set ? token.error() : is_set.error());
   }
+  co_await wakeup.take(connected);
   fencing_token_ = *token;
   extend(sent_at);
   if (*is_set && !is_held()) {
@@ -182,6 +189,7 @@ asio::awaitable<void> Lease::renew(std::shared_ptr<Lease> self,
   const auto on_end = wakeup.notify_on(self->stop_token());
   const auto on_close = wakeup.notify_on(dispatcher->closing());
   const auto interval = self->ttl_ / 3;
+  const auto renewer = dispatcher->for_renewals();
   auto due = self->valid_until_.load() - 2 * interval;
   while (self->is_held() && !dispatcher->closing().stop_requested()) {
     const auto now = Clock::now();
@@ -194,7 +202,7 @@ asio::awaitable<void> Lease::renew(std::shared_ptr<Lease> self,
         std::min({interval, dispatcher->options().deadline, time_until(self->valid_until_)}), {});
     options.session = false;  // the loss of ordinary writes must not end the lock
     const auto answer = wakeup.submit(
-        *dispatcher,
+        *renewer,
         {self->strong_query(),
          self->redis(CommandCode::redis, texts("SET", self->key_, self->owner_, "IFEQ",
                                                self->owner_, "PX", ttl_text(self->ttl_)))},

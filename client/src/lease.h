@@ -58,7 +58,11 @@ class Lease : public std::enable_shared_from_this<Lease> {
   const pid_t process_ = ::getpid();
   const std::weak_ptr<Dispatcher> dispatcher_;
   const std::string key_;
-  const std::string owner_;
+  // Each attempt that writes appends its number, so its late release cannot delete the key of a
+  // later attempt.
+  const std::string owner_prefix_;
+  std::uint64_t attempts_ = 0;
+  std::string owner_;  // constant after `acquire`
   const std::uint8_t db_;
   const std::chrono::milliseconds ttl_;
   const std::chrono::milliseconds release_timeout_;

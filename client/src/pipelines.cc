@@ -11,24 +11,45 @@ std::chrono::milliseconds bounded_wait(std::chrono::milliseconds time) {
   return std::clamp<std::chrono::milliseconds>(time, {}, std::chrono::days(365));
 }
 
+void append_request(std::string& bytes, const RedisCommand& words) {
+  bytes.append("*").append(std::to_string(words.size())).append("\r\n");
+  for (const std::string& word : words) {
+    bytes.append("$").append(std::to_string(word.size())).append("\r\n");
+    bytes.append(word).append("\r\n");
+  }
+}
+
+// Continues the checksum of resp::key_slot.
+unsigned extend_crc16(unsigned crc, std::string_view bytes) {
+  for (const char byte : bytes) {
+    crc = (crc << 8U) ^ resp::crc16_table[((crc >> 8U) ^ static_cast<unsigned char>(byte)) & 0xFFU];
+  }
+  return crc;
+}
+
 }  // namespace
 
-Command pipeline_of(const std::vector<RedisCommand>& commands, std::string key) {
+Command pipeline_of(const std::vector<RedisCommand>& commands, std::string key, std::uint8_t db) {
   std::string bytes;
-  for (const RedisCommand& words : commands) {
-    bytes.append("*").append(std::to_string(words.size())).append("\r\n");
-    for (const std::string& word : words) {
-      bytes.append("$").append(std::to_string(word.size())).append("\r\n");
-      bytes.append(word).append("\r\n");
-    }
+  if (db != 0) {
+    append_request(bytes, {"SELECT", std::to_string(db)});
   }
-  return {CommandCode::pipeline, 0, std::move(key), {std::move(bytes)}, std::ssize(commands)};
+  for (const RedisCommand& words : commands) {
+    append_request(bytes, words);
+  }
+  const auto replies = std::ssize(commands) + (db != 0 ? 1 : 0);
+  return {CommandCode::pipeline, db, std::move(key), {std::move(bytes)}, replies};
 }
 
 std::string key_in_slot(shard::Slot slot, const std::string& prefix) {
+  if (resp::hash_tag(prefix).size() != prefix.size()) {
+    return prefix + "0";
+  }
+  const unsigned crc = extend_crc16(0, prefix);
   for (unsigned number = 0;; ++number) {
-    if (std::string key = prefix + std::to_string(number); resp::key_slot(key) == slot) {
-      return key;
+    const std::string digits = std::to_string(number);
+    if (extend_crc16(crc, digits) % resp::slot_count_of_cluster == slot) {
+      return prefix + digits;
     }
   }
 }

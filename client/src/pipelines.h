@@ -3,9 +3,11 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <asio/awaitable.hpp>
@@ -16,8 +18,16 @@
 
 namespace starling {
 
-// `key` chooses the shard; empty: that of Options::endpoints.
-[[nodiscard]] Command pipeline_of(const std::vector<RedisCommand>& commands, std::string key = {});
+inline constexpr std::string_view select_reply = "+OK\r\n";
+
+// `key` chooses the shard; empty: that of Options::endpoints. With a `db` other than 0, the first
+// reply is that of SELECT, and it may be the only one if it is an error. All pipelines of a
+// dispatcher must have the same `db`.
+[[nodiscard]] Command pipeline_of(const std::vector<RedisCommand>& commands, std::string key = {},
+                                  std::uint8_t db = 0);
+// The first of these RESP replies, if it is an error.
+[[nodiscard]] std::optional<Error> leading_error(std::string_view replies);
+// The prefix and the smallest number that gives this slot. A hash tag in the prefix must have it.
 [[nodiscard]] std::string key_in_slot(shard::Slot slot, const std::string& prefix = {});
 // Options::reply_margin, but no more than the time of an ordinary call.
 [[nodiscard]] std::chrono::milliseconds reply_margin(const Dispatcher& dispatcher);

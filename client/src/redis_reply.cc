@@ -97,6 +97,14 @@ std::string score_text(double value) {
   return {digits.data(), written.ptr};
 }
 
+std::optional<Error> leading_error(std::string_view replies) {
+  if (!replies.starts_with('-')) {
+    return std::nullopt;
+  }
+  const auto token = resp::take_token(replies);
+  return token ? error_of_reply(token->text) : another_shape();
+}
+
 Result<RedisReplies> parse_redis_replies(const Value& value) {
   const auto* const bytes = std::get_if<std::string>(&value);
   if (bytes == nullptr) {

@@ -18,6 +18,7 @@ namespace {
 // because a closed connection could lose an element that the node has just popped.
 constexpr std::chrono::milliseconds max_cancellable_block{200};
 constexpr std::chrono::milliseconds max_block{5'000};  // a dead node is noticed after it
+constexpr std::chrono::milliseconds refusal_pause{50};
 
 bool has_name(const Command& command, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(
@@ -84,8 +85,10 @@ class SessionCall {
   [[nodiscard]] bool writes() const { return command_.code == CommandCode::redis; }
   asio::awaitable<Result<Reply>> request(Command command, CallOptions options);
   asio::awaitable<Result<Reply>> run_pipeline(RedisCommand words, CallOptions options);
-  asio::awaitable<Result<Reply>> check_database();
-  [[nodiscard]] Result<Reply> checked(Result<Reply> reply) const;
+  [[nodiscard]] Result<Reply> checked(Result<Reply> reply);
+  [[nodiscard]] bool may_retry(Clock::time_point until) const {
+    return is_refused_ && Clock::now() + refusal_pause < std::min(until, retry_until_);
+  }
 
   std::shared_ptr<Dispatcher> client_;
   std::shared_ptr<Dispatcher> spare_;  // of a wait, because pipelines run one after the other
@@ -93,7 +96,9 @@ class SessionCall {
   Command command_;
   CallOptions options_;
   Clock::time_point deadline_;
+  Clock::time_point retry_until_ = Pipelines::after(client_->options().retry_for);
   std::stop_token wait_stop_;
+  bool is_refused_ = false;  // the latest pipeline had no effect, and may succeed later
 };
 
 asio::awaitable<Result<Reply>> SessionCall::request(Command command, CallOptions options) {
@@ -117,37 +122,17 @@ asio::awaitable<Result<Reply>> SessionCall::request(Command command, CallOptions
   co_return std::move(**answer);
 }
 
-// A pipeline goes on after a refused SELECT, and its command would use database 0.
-asio::awaitable<Result<Reply>> SessionCall::check_database() {
-  if (command_.db == 0) {
-    co_return Reply();
-  }
-  CallOptions options = options_;
-  options.retry_elsewhere = true;
-  auto reply = co_await run_pipeline(RedisCommand(), options);
-  if (!reply) {
-    reply.error().maybe_applied = false;
-  }
-  co_return reply;
-}
-
-// The session is in database 0 between pipelines. Without `words` this only tries SELECT.
 asio::awaitable<Result<Reply>> SessionCall::run_pipeline(RedisCommand words, CallOptions options) {
+  is_refused_ = false;
   std::vector<RedisCommand> commands;
-  if (!words.empty()) {
-    commands.push_back(std::move(words));
-  }
-  if (command_.db != 0) {
-    commands.insert(commands.begin(), {"SELECT", std::to_string(command_.db)});
-    commands.push_back({"SELECT", "0"});
-  }
-  Command pipeline = pipeline_of(commands, command_.key);
+  commands.push_back(std::move(words));
+  Command pipeline = pipeline_of(commands, command_.key, command_.db);
   auto reply = co_await request(std::move(pipeline), std::move(options));
   co_return checked(std::move(reply));
 }
 
-// Turns an error reply into an Error, and removes the replies to SELECT.
-Result<Reply> SessionCall::checked(Result<Reply> reply) const {
+// Turns an error reply into an Error, and removes the reply to SELECT.
+Result<Reply> SessionCall::checked(Result<Reply> reply) {
   if (!reply) {
     Error& error = reply.error();
     // The node has begun the pipeline in these cases.
@@ -160,17 +145,22 @@ Result<Reply> SessionCall::checked(Result<Reply> reply) const {
   if (!replies) {
     return std::unexpected(Error{replies.error().code, replies.error().message, writes()});
   }
-  for (const Result<RedisReply>& one : *replies) {
-    if (!one) {
-      return std::unexpected(one.error());
-    }
+  auto& bytes = std::get<std::string>(reply->values.front());
+  const bool was_sent = command_.db == 0 || replies->size() > 1;
+  // The engine has just confirmed the database of a write, so its reply counts in any case.
+  if (command_.db != 0 && was_sent && (replies->front() || writes())) {
+    bytes.erase(0, bytes.find('\n') + 1);
   }
-  constexpr std::string_view ok = "+OK\r\n";
-  if (auto& bytes = std::get<std::string>(reply->values.front());
-      command_.db != 0 && bytes.size() >= 2 * ok.size()) {
-    bytes = bytes.substr(ok.size(), bytes.size() - 2 * ok.size());
+  auto error = leading_error(bytes);
+  if (!error) {
+    return reply;
   }
-  return reply;
+  // A script can write and then return any error. ERR includes an unknown outcome at the leader.
+  error->maybe_applied =
+      writes() && was_sent && (runs_script(command_) || error->message.starts_with("ERR "));
+  is_refused_ = !error->maybe_applied &&
+                (error->code == ErrorCode::not_ready || error->message.starts_with("TRYAGAIN "));
+  return std::unexpected(std::move(*error));
 }
 
 asio::awaitable<Result<Reply>> SessionCall::run_script() {
@@ -184,17 +174,20 @@ asio::awaitable<Result<Reply>> SessionCall::run_script() {
                                     words.front() + " may write; call command() instead of query()",
                                     false, ErrorReason::write_in_query});
   }
-  auto reply = co_await check_database();
-  if (!reply) {
-    co_return reply;
-  }
   options_.retry_elsewhere = !writes();  // an op id has no effect in a pipeline
-  co_return co_await run_pipeline(words, options_);
+  for (;;) {
+    auto reply = co_await run_pipeline(words, options_);
+    if (!may_retry(deadline_)) {
+      co_return reply;
+    }
+    co_await wakeup_.wait(Clock::now() + refusal_pause);
+  }
 }
 
 // The first attempt does not block, so it is an ordinary request that a node applies once.
 asio::awaitable<Result<Reply>> SessionCall::wait_for_data() {
-  const auto margin = reply_margin(*client_);
+  const auto margin = std::min(reply_margin(*client_),
+                               options_.deadline.value_or(std::chrono::milliseconds::max()) / 2);
   const std::chrono::milliseconds timeout(std::exchange(command_.number, 0));
   deadline_ = Pipelines::after(timeout) + margin;
   if (options_.deadline) {
@@ -208,15 +201,9 @@ asio::awaitable<Result<Reply>> SessionCall::wait_for_data() {
 
   auto reply = co_await request(command_, options_);
   const auto goes_on = [&] {
-    return is_nil_reply(reply) && spare_ && !wait_stop_.stop_requested() &&
+    return (is_nil_reply(reply) || may_retry(until)) && spare_ && !wait_stop_.stop_requested() &&
            time_until(until).count() > 0;
   };
-  if (goes_on()) {
-    auto selected = co_await check_database();
-    if (!selected) {
-      reply = std::move(selected);
-    }
-  }
   options_.retry_elsewhere = !writes();
   while (goes_on()) {
     const auto block = std::clamp(time_until(until), std::chrono::milliseconds(1),
@@ -226,6 +213,8 @@ asio::awaitable<Result<Reply>> SessionCall::wait_for_data() {
     reply = co_await run_pipeline(std::move(words), options_);
     if (reply && is_pop(command_)) {
       remove_popped_key(*reply);
+    } else if (may_retry(until)) {
+      co_await wakeup_.wait(Clock::now() + refusal_pause);
     }
   }
   const bool was_closed = spare_ == nullptr;
@@ -255,8 +244,15 @@ bool needs_redis_session(std::span<const Command> commands) {
 
 asio::awaitable<Result<Reply>> run_in_redis_session(std::shared_ptr<Dispatcher> dispatcher,
                                                     Command command, CallOptions options) {
+  if (options.operation) {
+    co_return std::unexpected(
+        Error{ErrorCode::bad_request,
+              "a node cannot recognise a repeated script, function or call that waits; remove "
+              "CallOptions::operation, or the timeout"});
+  }
   const bool waits = is_wait(command);
-  SessionCall call(std::move(dispatcher), std::move(command), std::move(options));
+  auto client = dispatcher->for_database(command.db);
+  SessionCall call(std::move(client), std::move(command), std::move(options));
   auto work = waits ? call.wait_for_data() : call.run_script();
   co_return co_await std::move(work);
 }

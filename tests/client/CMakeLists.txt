@@ -11,6 +11,7 @@ starling_test(test_client LABEL unit
     golden_dumps_test.cc
     import_journal_test.cc
     key_holders_test.cc
+    lease_test.cc
     packed_commands_test.cc
     plain_changes_test.cc
     rdb_reader_test.cc
@@ -21,6 +22,7 @@ starling_test(test_client LABEL unit
     resume_point_test.cc
     routing_test.cc
     selection_test.cc
+    session_calls_test.cc
     slot_imports_test.cc
     fake_server.cc
   DEPS starling_client starling_cli starling_wire)

@@ -222,6 +222,14 @@ TEST_CASE("scripts, waits and locks use their database, or fail without the perm
   options.password = "secret";
   CHECK(Client(options).script(push, 3).run({"db"}).error().code == ErrorCode::refused);
   CHECK(a.list("db").size() == 1);
+
+  options.user = "select-3";
+  Client limited(options);
+  CHECK(limited.script(push, 3).run({"db"}).value().number() == 1);
+  CHECK(limited.script(push).run({"db"}).value().number() == 2);
+  CHECK(limited.list("db:empty", 3).pop_left(50ms).value() == std::nullopt);
+  pushed = soon([&] { CHECK(a.list("db:empty").push_left("y").has_value()); });
+  CHECK(limited.list("db:empty").pop_left(30s) == "y");
 }
 
 TEST_CASE("contending owners of a lock never overlap") {

@@ -26,6 +26,7 @@ def scenario_calls(lab):
     leader, follower, _ = add_rule(lab.cluster("a", "b", "c"))
     leader.ok("strong", "add", "--prefix", "brief:", "--wait")
     follower.ok("redis", "ACL", "SETUSER", "no-select", "on", ">secret", "~*", "+@all", "-select")
+    follower.ok("redis", "ACL", "SETUSER", "select-3", "on", ">secret", "~*", "+@all", "-select", "+select|3")
     run_suites("any cluster,one shard", follower, leader)
 
 

@@ -70,6 +70,7 @@ struct Error {
   std::string message;  // for people
   // True if a write was sent but not answered: the node may have applied it. It is safe to repeat
   // the write at the same node with the same OperationId. With a new one it may count twice.
+  // Also true for the error of a script, which may have written before.
   bool maybe_applied = false;
   ErrorReason reason = ErrorReason::none;
   friend bool operator==(const Error&, const Error&) = default;

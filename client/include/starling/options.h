@@ -97,12 +97,13 @@ struct Options {
 // Options of a single call. An empty field takes its value from Options.
 struct CallOptions {
   std::optional<std::chrono::milliseconds> deadline{};
-  std::optional<OperationId> operation{};
+  std::optional<OperationId> operation{};  // scripts, functions and calls that wait refuse it
   std::optional<bool> retry_elsewhere{};
   std::optional<Trace> trace{};
   std::optional<bool> session{};
   // A stop request ends the call with ErrorReason::cancelled; see Error::maybe_applied. A pop or a
-  // stream read with a timeout first lets the node end its wait, so no element is lost.
+  // stream read with a timeout first lets the node end its wait, for up to
+  // Options::reply_margin.
   std::stop_token stop{};
 };
 
