@@ -2,7 +2,6 @@
 #include <memory>
 #include <utility>
 
-#include "common/check.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
@@ -20,7 +19,6 @@ bool Group::dirty() const {
 
 std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
                                                  const VersionVector& stable) {
-  STARLING_CHECK(!checkpointing());
   auto meta = std::make_unique<CheckpointMeta>();
   meta->row.streams = state_.streams;
   meta->row.seals.assign(state_.applied.seals().begin(), state_.applied.seals().end());
