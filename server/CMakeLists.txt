@@ -88,19 +88,19 @@ starling_library(starling_replica
     replica/memtable/stored/stored_object.cc
     replica/memtable/visibility.cc
     replica/memtable/writer.cc
-    replica/objects/bitmap.cc
+    replica/objects/types/bitmap.cc
     replica/objects/commands.cc
-    replica/objects/consumer_group.cc
-    replica/objects/counted_register.cc
+    replica/objects/types/consumer_group.cc
+    replica/objects/types/counted_register.cc
     replica/objects/empty_ranges.cc
     replica/objects/flush.cc
-    replica/objects/hyperloglog.cc
-    replica/objects/json.cc
-    replica/objects/json_copy.cc
+    replica/objects/types/hyperloglog.cc
+    replica/objects/types/json.cc
+    replica/objects/types/json_copy.cc
     replica/objects/key_guard.cc
     replica/objects/key_uses.cc
     replica/objects/keyspace.cc
-    replica/objects/list.cc
+    replica/objects/types/list.cc
     replica/objects/list_changes.cc
     replica/objects/lost_values.cc
     replica/objects/object.cc
@@ -108,11 +108,11 @@ starling_library(starling_replica
     replica/objects/overlay.cc
     replica/objects/pending_ops.cc
     replica/objects/record_comparison.cc
-    replica/objects/remove_wins.cc
+    replica/objects/types/remove_wins.cc
     replica/objects/restore.cc
-    replica/objects/score_order.cc
-    replica/objects/set_elements.cc
-    replica/objects/stream.cc
+    replica/objects/types/score_order.cc
+    replica/objects/types/set_elements.cc
+    replica/objects/types/stream.cc
     replica/objects/transaction.cc
     replica/objects/transaction_batch.cc
     replica/objects/transaction_hidden.cc
@@ -126,30 +126,30 @@ starling_library(starling_replica
     replica/replication/dialer.cc
     replica/replication/handshake.cc
     replica/replication/heartbeats.cc
-    replica/replication/join_state.cc
-    replica/replication/member_features.cc
-    replica/replication/member_progress.cc
-    replica/replication/member_removal.cc
-    replica/replication/members.cc
-    replica/replication/membership.cc
-    replica/replication/peer_admission.cc
+    replica/replication/members/join_state.cc
+    replica/replication/members/member_features.cc
+    replica/replication/members/member_progress.cc
+    replica/replication/members/member_removal.cc
+    replica/replication/members/members.cc
+    replica/replication/members/membership.cc
+    replica/replication/members/peer_admission.cc
     replica/replication/puller.cc
     replica/replication/pusher.cc
     replica/replication/replicator.cc
-    replica/replication/salvage.cc
-    replica/replication/seal_promises.cc
-    replica/replication/sealed_origins.cc
-    replica/replication/sealer.cc
+    replica/replication/seals/salvage.cc
+    replica/replication/seals/seal_promises.cc
+    replica/replication/seals/sealed_origins.cc
+    replica/replication/seals/sealer.cc
     replica/replication/usage_exchange.cc
     replica/state_machine/checkpoint_progress.cc
     replica/state_machine/conflict_detector.cc
-    replica/state_machine/data_size.cc
-    replica/state_machine/data_survey.cc
+    replica/state_machine/eviction/data_size.cc
+    replica/state_machine/eviction/data_survey.cc
     replica/state_machine/disk_format.cc
     replica/state_machine/entry_admission.cc
-    replica/state_machine/eviction_tracker.cc
+    replica/state_machine/eviction/eviction_tracker.cc
     replica/state_machine/expiry.cc
-    replica/state_machine/feed_waits.cc
+    replica/state_machine/observers/feed_waits.cc
     replica/state_machine/group.cc
     replica/state_machine/group_apply.cc
     replica/state_machine/group_checkpoints.cc
@@ -159,7 +159,7 @@ starling_library(starling_replica
     replica/state_machine/hold_buffer.cc
     replica/state_machine/json_conflicts.cc
     replica/state_machine/key_locks.cc
-    replica/state_machine/key_observers.cc
+    replica/state_machine/observers/key_observers.cc
     replica/state_machine/log_index.cc
     replica/state_machine/log_tail.cc
     replica/state_machine/orphan_sweep.cc
@@ -169,9 +169,9 @@ starling_library(starling_replica
     replica/state_machine/shard_settings.cc
     replica/state_machine/shard_state.cc
     replica/state_machine/strong_state.cc
-    replica/state_machine/tracked_keys.cc
-    replica/state_machine/volatile_keys.cc
-    replica/state_machine/watched_keys.cc
+    replica/state_machine/observers/tracked_keys.cc
+    replica/state_machine/eviction/volatile_keys.cc
+    replica/state_machine/observers/watched_keys.cc
     replica/checkpoint_scheduler.cc
     replica/command_runner.cc
     replica/key_evictor.cc

@@ -90,7 +90,7 @@ BORDERS = [
     ("wire/json/", ["crdt/", "wire/json/"]),
     ("wire/rdb/", ["crdt/json/value.h", "wire/rdb/"]),
     ("wire/", ["common/", "crdt/", "wire/"]),
-    ("server/replica/replication/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
+    ("server/replica/replication/seals/salvage.cc",  # it names the strong keys that it leaves out, as the guard does
      OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in ("replication/", "state_machine/", "base/", "objects/key_guard.h")]),
     *layers("server/replica/", CORE_ROOMS, OUTSIDE_THE_CORE),
     *layers("server/replica/", {"snapshots": [], "admin": []}, OUTSIDE_THE_CORE + [f"server/replica/{part}" for part in REPLICA_PARTS]),

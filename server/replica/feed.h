@@ -10,7 +10,7 @@
 #include "server/replica/feed_cursor.h"
 #include "server/replica/log_truncation.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {

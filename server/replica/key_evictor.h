@@ -11,7 +11,7 @@
 #include "server/replica/readiness.h"
 #include "server/replica/replica.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/state_machine/data_survey.h"
+#include "server/replica/state_machine/eviction/data_survey.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {

@@ -13,7 +13,7 @@
 #include "server/raft/raft_engine.h"
 #include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
-#include "server/replica/replication/salvage.h"
+#include "server/replica/replication/seals/salvage.h"
 
 namespace starling::replica {
 namespace {

@@ -7,7 +7,7 @@
 #include "server/replica/base/clock.h"
 #include "server/replica/base/config.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/state_machine/group.h"
 #include "storage/store.h"
 

@@ -24,7 +24,7 @@
 #include "server/replica/recovery.h"
 #include "server/replica/replica.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/seal_check.h"
 #include "server/replica/shards/shards.h"
 #include "server/replica/snapshots/digest_rounds.h"

@@ -10,7 +10,7 @@
 #include "crdt/json/reader.h"
 #include "server/replica/conflicts/conflict_report.h"
 #include "server/replica/objects/object.h"
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/state_machine/group.h"
 

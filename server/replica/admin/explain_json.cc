@@ -4,7 +4,7 @@
 
 #include "server/replica/admin/explain.h"
 #include "server/replica/base/text_format.h"
-#include "server/replica/objects/json.h"
+#include "server/replica/objects/types/json.h"
 #include "wire/json/select.h"
 
 namespace starling::replica {

@@ -11,8 +11,8 @@
 #include "server/replica/base/clock.h"
 #include "server/replica/readiness.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/salvage.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/salvage.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/state_machine/group.h"
 #include "storage/store.h"
 

@@ -6,12 +6,12 @@
 
 #include "crdt/mv_register.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "server/replica/objects/bitmap.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/hyperloglog.h"
-#include "server/replica/objects/json.h"
-#include "server/replica/objects/list.h"
-#include "server/replica/objects/remove_wins.h"
+#include "server/replica/objects/types/bitmap.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/hyperloglog.h"
+#include "server/replica/objects/types/json.h"
+#include "server/replica/objects/types/list.h"
+#include "server/replica/objects/types/remove_wins.h"
 #include "wire/json/parse.h"
 
 namespace starling::replica {

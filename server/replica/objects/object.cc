@@ -6,7 +6,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "server/replica/objects/remove_wins.h"
+#include "server/replica/objects/types/remove_wins.h"
 
 namespace starling::replica {
 namespace {

@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "crdt/deadline.h"
-#include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/object.h"
+#include "server/replica/objects/types/counted_register.h"
 
 namespace starling::replica {
 

@@ -16,7 +16,7 @@
 #include "server/replica/memtable/cells/counts.h"
 #include "server/replica/objects/empty_ranges.h"
 #include "server/replica/objects/list_changes.h"
-#include "server/replica/objects/score_order.h"
+#include "server/replica/objects/types/score_order.h"
 
 namespace starling::replica {
 

@@ -7,14 +7,14 @@
 
 #include "crdt/mv_register.h"
 #include "server/replica/base/deadline_clocks.h"
-#include "server/replica/objects/consumer_group.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/hyperloglog.h"
-#include "server/replica/objects/json.h"
-#include "server/replica/objects/list.h"
-#include "server/replica/objects/remove_wins.h"
-#include "server/replica/objects/set_elements.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/consumer_group.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/hyperloglog.h"
+#include "server/replica/objects/types/json.h"
+#include "server/replica/objects/types/list.h"
+#include "server/replica/objects/types/remove_wins.h"
+#include "server/replica/objects/types/set_elements.h"
+#include "server/replica/objects/types/stream.h"
 #include "wire/json/parts.h"
 
 namespace starling::replica {

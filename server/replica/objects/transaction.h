@@ -21,7 +21,7 @@
 #include "server/replica/objects/key_uses.h"
 #include "server/replica/objects/overlay.h"
 #include "server/replica/objects/pending_ops.h"
-#include "server/replica/objects/score_order.h"
+#include "server/replica/objects/types/score_order.h"
 
 namespace starling::replica {
 

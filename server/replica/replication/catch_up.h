@@ -8,7 +8,7 @@
 
 #include "crdt/version_vector.h"
 #include "server/replica/base/config.h"
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 
 namespace starling::replica {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "server/replica/replication/link.h"
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {

@@ -12,7 +12,7 @@
 #include "server/replica/replication/channels.h"
 #include "server/replica/replication/dialer.h"
 #include "server/replica/replication/link.h"
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 #include "server/replica/replication/partition.h"
 #include "server/replica/replication/peer_outbox.h"
 

@@ -9,7 +9,7 @@
 #include "server/replica/base/config.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/replication/link.h"
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 #include "server/replica/replication/partition.h"
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/state_machine/group.h"

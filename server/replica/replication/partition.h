@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 
 namespace starling::replica {
 

@@ -10,9 +10,9 @@
 
 #include "server/replica/base/config.h"
 #include "server/replica/replication/link.h"
-#include "server/replica/replication/peer_admission.h"
+#include "server/replica/replication/members/peer_admission.h"
 #include "server/replica/replication/peer_outbox.h"
-#include "server/replica/replication/sealer.h"
+#include "server/replica/replication/seals/sealer.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {

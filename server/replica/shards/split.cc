@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/replication/salvage.h"
+#include "server/replica/replication/seals/salvage.h"
 
 namespace starling::replica {
 

@@ -14,7 +14,7 @@
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/snapshots/snapshot_queue.h"
 #include "storage/store.h"
 

@@ -18,7 +18,7 @@
 #include "server/replica/readiness.h"
 #include "server/replica/replica.h"
 #include "server/replica/replication/replicator.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/seal_check.h"
 #include "server/replica/state_damage.h"
 #include "server/replica/state_machine/group.h"

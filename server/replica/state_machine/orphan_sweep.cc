@@ -1,6 +1,6 @@
 #include "server/replica/state_machine/orphan_sweep.h"
 
-#include "server/replica/objects/json.h"
+#include "server/replica/objects/types/json.h"
 #include "server/replica/state_machine/applied_json_cells.h"
 #include "server/replica/state_machine/group.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "server/replica/objects/remove_wins.h"
+#include "server/replica/objects/types/remove_wins.h"
 
 namespace starling::replica {
 

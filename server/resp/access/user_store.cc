@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "server/replica/state_machine/watched_keys.h"
+#include "server/replica/state_machine/observers/watched_keys.h"
 #include "server/resp/values/elements.h"
 #include "server/resp/values/internal_texts.h"
 

@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/bitmap.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/bitmap.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 
 namespace starling::resp {

@@ -1,8 +1,8 @@
 #include "server/resp/commands/change_list.h"
 
 #include "crdt/mutants.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/stream.h"
 #include "server/resp/protocol/text.h"
 #include "server/resp/values/redis_type.h"
 

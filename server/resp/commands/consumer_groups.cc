@@ -1,5 +1,5 @@
-// Consumer groups of streams (replica/objects/consumer_group.h): XGROUP, XACK, XPENDING, and XDELEX
-// and XACKDEL, which remove entries with regard to the groups.
+// Consumer groups of streams (replica/objects/types/consumer_group.h): XGROUP, XACK, XPENDING, and
+// XDELEX and XACKDEL, which remove entries with regard to the groups.
 #include <algorithm>
 #include <cstdint>
 #include <deque>
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/consumer_group.h"
+#include "server/replica/objects/types/consumer_group.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"
 #include "server/resp/values/named_group.h"

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/geo_grid.h"
 #include "server/resp/values/scored.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/objects/consumer_group.h"
+#include "server/replica/objects/types/consumer_group.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"

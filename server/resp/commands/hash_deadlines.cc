@@ -9,7 +9,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/expire_time.h"

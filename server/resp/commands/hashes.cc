@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/elements.h"

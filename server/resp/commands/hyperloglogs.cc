@@ -3,8 +3,8 @@
 #include <string>
 #include <utility>
 
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/hyperloglog.h"
 #include "server/resp/commands/families.h"
 
 namespace starling::resp {

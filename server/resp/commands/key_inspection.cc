@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
 #include "server/resp/session/session.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/list.h"
+#include "server/replica/objects/types/list.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/session/take_or_wait.h"

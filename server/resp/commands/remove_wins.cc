@@ -1,5 +1,5 @@
 // Remove-wins sets and disable-wins flags, which Redis does not have (merge-rules.md).
-#include "server/replica/objects/remove_wins.h"
+#include "server/replica/objects/types/remove_wins.h"
 
 #include <string>
 #include <vector>

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/set_elements.h"
+#include "server/replica/objects/types/set_elements.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/element_scan.h"
 #include "server/resp/values/elements.h"

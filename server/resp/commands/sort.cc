@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/list.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/list.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/protocol/text.h"
 #include "server/resp/session/session.h"

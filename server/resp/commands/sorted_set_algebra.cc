@@ -9,7 +9,7 @@
 
 #include "crdt/aw_set.h"
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/elements.h"
 #include "server/resp/values/scored.h"

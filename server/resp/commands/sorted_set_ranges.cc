@@ -7,7 +7,7 @@
 #include <utility>
 #include <variant>
 
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/scored.h"
 

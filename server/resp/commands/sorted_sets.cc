@@ -7,7 +7,7 @@
 
 #include "crdt/sorted_set.h"
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"
 #include "server/resp/values/element_scan.h"

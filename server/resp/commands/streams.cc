@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "crdt/string.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"

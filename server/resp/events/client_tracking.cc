@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/state_machine/tracked_keys.h"
+#include "server/replica/state_machine/observers/tracked_keys.h"
 #include "server/resp/scripting/scripts.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"

@@ -5,7 +5,7 @@
 #include <unordered_set>
 
 #include "server/replica/objects/object.h"
-#include "server/replica/state_machine/keyspace_events.h"
+#include "server/replica/state_machine/observers/keyspace_events.h"
 #include "server/resp/settings.h"
 #include "server/resp/table/command_keys.h"
 

@@ -1,8 +1,8 @@
 #include "server/resp/protocol/text.h"
 
-#include "server/replica/objects/bitmap.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/hyperloglog.h"
+#include "server/replica/objects/types/bitmap.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/hyperloglog.h"
 
 namespace starling::resp {
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "server/replica/state_machine/watched_keys.h"
+#include "server/replica/state_machine/observers/watched_keys.h"
 #include "server/resp/server.h"
 
 namespace starling::resp {

@@ -5,7 +5,7 @@
 #include <iterator>
 
 #include "crdt/mutants.h"
-#include "server/replica/state_machine/blocked_keys.h"
+#include "server/replica/state_machine/observers/blocked_keys.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/replica/strong/forwarder.h"
 #include "server/resp/session/session.h"

@@ -8,7 +8,7 @@
 #include "common/free_buffer.h"
 #include "crdt/sorted_set.h"
 #include "crdt/string.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 
 namespace starling::resp {
 namespace {

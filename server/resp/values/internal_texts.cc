@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <array>
 
-#include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
-#include "server/replica/state_machine/watched_keys.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/state_machine/observers/watched_keys.h"
 #include "server/resp/values/elements.h"
 
 namespace starling::resp {

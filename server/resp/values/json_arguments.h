@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "crdt/json/editor.h"
-#include "server/replica/objects/json.h"
+#include "server/replica/objects/types/json.h"
 #include "server/resp/call.h"
 #include "wire/json/path.h"
 

@@ -8,9 +8,9 @@
 
 #include "crdt/dotted_cell.h"
 #include "crdt/stream.h"
-#include "server/replica/objects/consumer_group.h"
 #include "server/replica/objects/object.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/consumer_group.h"
+#include "server/replica/objects/types/stream.h"
 #include "server/resp/call.h"
 
 namespace starling::resp {

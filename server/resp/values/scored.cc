@@ -1,7 +1,7 @@
 #include "server/resp/values/scored.h"
 
 #include "crdt/sorted_set.h"
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "server/resp/values/elements.h"
 
 namespace starling::resp {

@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "server/replica/objects/stream.h"
-#include "server/replica/state_machine/stream_arrivals.h"
+#include "server/replica/objects/types/stream.h"
+#include "server/replica/state_machine/observers/stream_arrivals.h"
 #include "server/resp/call.h"
 #include "server/resp/values/stream_reader.h"
 

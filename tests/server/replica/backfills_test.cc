@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "server/replica/objects/counted_register.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/support/cases.h"
 

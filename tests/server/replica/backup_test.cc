@@ -16,10 +16,10 @@
 #include "crdt/sorted_set.h"
 #include "server/replica/checkpoint/pages/backup_context.h"
 #include "server/replica/checkpoint/pages/backup_page.h"
-#include "server/replica/objects/consumer_group.h"
-#include "server/replica/objects/hyperloglog.h"
-#include "server/replica/objects/list.h"
 #include "server/replica/objects/restore.h"
+#include "server/replica/objects/types/consumer_group.h"
+#include "server/replica/objects/types/hyperloglog.h"
+#include "server/replica/objects/types/list.h"
 #include "tests/server/replica/test_group.h"
 #include "wire/restore.h"
 

@@ -10,9 +10,9 @@
 
 #include "crdt/sorted_set.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "server/replica/objects/counted_register.h"
 #include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"
+#include "server/replica/objects/types/counted_register.h"
 #include "tests/server/replica/two_groups.h"
 #include "tests/support/cases.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/replica/objects/consumer_group.h"
+#include "server/replica/objects/types/consumer_group.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/support/cases.h"
 

@@ -1,6 +1,6 @@
 // Counters that are changed in their encoded form (Counter, append_counted), compared with the same
 // counters as cells.
-#include "server/replica/objects/counter.h"
+#include "server/replica/objects/types/counter.h"
 
 #include <algorithm>
 #include <array>

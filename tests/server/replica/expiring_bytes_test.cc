@@ -1,4 +1,4 @@
-#include "server/replica/state_machine/expiring_bytes.h"
+#include "server/replica/state_machine/eviction/expiring_bytes.h"
 
 #include <cstdint>
 #include <limits>

@@ -11,7 +11,7 @@
 #include <doctest/doctest.h>
 
 #include "server/replica/objects/object.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/stream.h"
 #include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
 

@@ -1,5 +1,5 @@
 // The changes of other nodes that keyspace notifications report (decision 0025).
-#include "server/replica/state_machine/keyspace_events.h"
+#include "server/replica/state_machine/observers/keyspace_events.h"
 
 #include <vector>
 

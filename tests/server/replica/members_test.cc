@@ -1,5 +1,5 @@
 // The member list: how it spreads and is stored.
-#include "server/replica/replication/members.h"
+#include "server/replica/replication/members/members.h"
 
 #include <doctest/doctest.h>
 

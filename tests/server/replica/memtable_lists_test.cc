@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/replica/objects/list.h"
+#include "server/replica/objects/types/list.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/support/cases.h"
 

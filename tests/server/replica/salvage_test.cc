@@ -1,5 +1,5 @@
 // Salvage: a member takes over the writes that only a refused node has (R8.2).
-#include "server/replica/replication/salvage.h"
+#include "server/replica/replication/seals/salvage.h"
 
 #include "tests/server/replica/test_cluster.h"
 

@@ -1,6 +1,6 @@
 // Ended processes: their origins are closed, sealed, and removed from version vectors (R8.1).
-#include "server/replica/replication/seal_promises.h"
-#include "server/replica/replication/sealed_origins.h"
+#include "server/replica/replication/seals/seal_promises.h"
+#include "server/replica/replication/seals/sealed_origins.h"
 #include "tests/server/replica/test_cluster.h"
 
 namespace starling::test {

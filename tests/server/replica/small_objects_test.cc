@@ -7,7 +7,7 @@
 
 #include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/stored/stored_object.h"
-#include "server/replica/objects/list.h"
+#include "server/replica/objects/types/list.h"
 #include "tests/server/replica/keyspace_helpers.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/support/cases.h"

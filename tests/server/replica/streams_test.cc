@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/stream.h"
 #include "tests/server/replica/test_cluster.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/test_yielder.h"

@@ -1,5 +1,5 @@
 // The keys that clients have copied into caches of their own, and what makes the copies old.
-#include "server/replica/state_machine/tracked_keys.h"
+#include "server/replica/state_machine/observers/tracked_keys.h"
 
 #include <string>
 #include <vector>

@@ -11,9 +11,9 @@
 #include <vector>
 
 #include "crdt/sorted_set.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/list.h"
 #include "server/replica/objects/merged_order.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/list.h"
 #include "tests/server/replica/test_group.h"
 
 namespace starling::test {

@@ -5,10 +5,10 @@
 #include <string_view>
 
 #include "crdt/sorted_set.h"
-#include "server/replica/objects/counted_register.h"
-#include "server/replica/objects/list.h"
-#include "server/replica/objects/set_elements.h"
-#include "server/replica/objects/stream.h"
+#include "server/replica/objects/types/counted_register.h"
+#include "server/replica/objects/types/list.h"
+#include "server/replica/objects/types/set_elements.h"
+#include "server/replica/objects/types/stream.h"
 #include "tests/server/replica/allocations.h"
 #include "tests/server/replica/test_group.h"
 

@@ -1,4 +1,4 @@
-#include "server/replica/state_machine/volatile_keys.h"
+#include "server/replica/state_machine/eviction/volatile_keys.h"
 
 #include <cstdint>
 #include <set>

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/replication/salvage.h"
+#include "server/replica/replication/seals/salvage.h"
 #include "tests/sim/base/describe.h"
 #include "tests/sim/base/redis_command.h"
 #include "tests/sim/world/commands.h"

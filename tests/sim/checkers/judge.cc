@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "server/replica/replication/salvage.h"
-#include "server/replica/state_machine/feed_waits.h"
+#include "server/replica/replication/seals/salvage.h"
+#include "server/replica/state_machine/observers/feed_waits.h"
 #include "server/replica/state_machine/record.h"
 #include "tests/sim/checkers/checkers.h"
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "server/replica/replication/salvage.h"
+#include "server/replica/replication/seals/salvage.h"
 
 namespace starling::sim {
 
