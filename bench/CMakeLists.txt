@@ -43,6 +43,6 @@ set_source_files_properties(kvbench/report.cc PROPERTIES
   COMPILE_DEFINITIONS "STARLING_COMMIT=\"${commit}\";STARLING_BUILD_TYPE=\"${CMAKE_BUILD_TYPE}\";STARLING_VERSION=\"${PROJECT_VERSION}\"")
 
 starling_executable(bench_crdt SOURCES micro/crdt_bench.cc DEPS starling_crdt lib::benchmark)
-starling_executable(bench_cells SOURCES micro/cells_bench.cc DEPS starling_replica lib::benchmark)
+starling_executable(bench_cells SOURCES micro/cells_bench.cc DEPS starling_replica starling_memory_store lib::benchmark)
 starling_executable(bench_resp SOURCES micro/resp_bench.cc kvbench/application_workloads.cc kvbench/resp.cc kvbench/workloads.cc
-  DEPS starling_resp starling_wire lib::benchmark lib::fmt)
+  DEPS starling_resp starling_wire starling_memory_store lib::benchmark lib::fmt)

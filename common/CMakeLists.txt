@@ -3,6 +3,7 @@ starling_library(starling_text
   SOURCES
     text/base64.cc
     text/glob.cc
+    text/nearest.cc
   DEPS lib::openssl)
 
 starling_library(starling_file

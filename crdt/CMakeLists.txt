@@ -1,7 +1,7 @@
 # Pure values. New .cc files are named here; headers need no mention.
 starling_library(starling_crdt
   SOURCES
-    bitmap.cc
+    types/bitmap.cc
     cell.cc
     cell_key.cc
     coded_symbols.cc
@@ -12,21 +12,20 @@ starling_library(starling_crdt
     entry_parser.cc
     entry_writer.cc
     hybrid_clock.cc
-    hyperloglog.cc
+    types/hyperloglog.cc
     json/cells.cc
     json/editor.cc
     json/reader.cc
     json/value.cc
-    list.cc
-    nearest.cc
+    types/list.cc
     object_record.cc
     origin_stream.cc
     origin_totals.cc
     run.cc
-    sorted_set.cc
+    types/sorted_set.cc
     state_join.cc
-    stream.cc
-    stream_group.cc
-    string.cc
+    types/stream.cc
+    types/stream_group.cc
+    types/string.cc
     version_vector.cc
   DEPS lib::boost lib::xxhash)

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 #include "crdt/varint.h"
 
 namespace starling {

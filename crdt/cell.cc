@@ -7,7 +7,7 @@
 #include "crdt/allocated.h"
 #include "crdt/byte_writer.h"
 #include "crdt/entry.h"
-#include "crdt/total_codec.h"
+#include "crdt/types/total_codec.h"
 #include "crdt/varint.h"
 
 namespace starling {

@@ -7,7 +7,7 @@
 
 #include "common/try.h"
 #include "crdt/entry_format.h"
-#include "crdt/total_codec.h"
+#include "crdt/types/total_codec.h"
 
 namespace starling {
 namespace {

@@ -5,7 +5,7 @@
 #include <variant>
 
 #include "crdt/entry_format.h"
-#include "crdt/total_codec.h"
+#include "crdt/types/total_codec.h"
 
 namespace starling {
 namespace {

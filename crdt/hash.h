@@ -2,7 +2,7 @@
 // fields never conflict.
 #pragma once
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 namespace starling {
 

@@ -8,7 +8,7 @@
 
 #include "crdt/origin.h"
 #include "crdt/small_vector.h"
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 #include "crdt/version_vector.h"
 
 namespace starling {

@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 
 namespace starling {
 

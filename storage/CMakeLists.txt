@@ -1,9 +1,8 @@
-# The interface with a store in memory, the log and other files, and the store on disk. Only starling_rocksdb uses RocksDB.
+# The interface, the log and other files, and the store on disk. Only starling_rocksdb uses RocksDB.
 starling_library(starling_storage
   SOURCES
     expanded_snapshot.cc
     key_row.cc
-    memory_store.cc
   DEPS starling_crdt)
 
 starling_library(starling_disk

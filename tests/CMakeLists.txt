@@ -69,7 +69,7 @@ starling_test(test_storage LABEL unit OPTIMIZED
     storage/state_folder_test.cc
     storage/store_contract_test.cc
     storage/store_random_runs_test.cc
-  DEPS starling_storage starling_rocksdb starling_replica)
+  DEPS starling_memory_store starling_rocksdb starling_replica)
 starling_executable(storage_crash_child  # killed by crash_test.cc
   SOURCES storage/storage_crash_child.cc
   DEPS starling_rocksdb)
@@ -213,13 +213,13 @@ starling_test(test_resp LABEL unit
     fuzz/resp_commands.cc
     fuzz/resp_play.cc
     fuzz/resp_value.cc
-  DEPS starling_resp starling_turns starling_storage)
+  DEPS starling_resp starling_turns starling_memory_store)
 starling_test(test_users LABEL unit
   SOURCES
     server/resp/user_rules_test.cc
     server/resp/users_apart_test.cc
     server/resp/users_test.cc
-  DEPS starling_resp starling_turns starling_storage starling_tls lib::rapidcheck)
+  DEPS starling_resp starling_turns starling_memory_store starling_tls lib::rapidcheck)
 starling_executable(command_table_json  # read by differential/differential.py
   SOURCES server/resp/command_table_json.cc
   DEPS starling_resp)

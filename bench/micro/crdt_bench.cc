@@ -11,7 +11,7 @@
 #include "crdt/cell.h"
 #include "crdt/digest.h"
 #include "crdt/entry.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 namespace starling {
 namespace {

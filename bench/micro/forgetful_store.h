@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::bench {
 

@@ -6,7 +6,7 @@
 
 #include <xxhash.h>
 
-#include "crdt/total_codec.h"
+#include "crdt/types/total_codec.h"
 #include "crdt/varint.h"
 
 namespace starling::json {

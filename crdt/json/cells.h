@@ -21,7 +21,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/dotted_cell.h"
 #include "crdt/json/value.h"
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 
 namespace starling::json {
 

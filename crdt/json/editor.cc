@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/check.h"
-#include "crdt/list.h"
 #include "crdt/mutants.h"
+#include "crdt/types/list.h"
 #include "crdt/varint.h"
 
 namespace starling::json {

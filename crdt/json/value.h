@@ -11,7 +11,7 @@
 #include <variant>
 #include <vector>
 
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 
 namespace starling::json {
 

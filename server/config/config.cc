@@ -12,7 +12,7 @@
 #include <CLI/CLI.hpp>
 
 #include "common/try.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/config/config_file.h"
 #include "server/resp/slow_log.h"
 #include "wire/shard/routes.h"

@@ -8,7 +8,7 @@
 #define TOML_ASSERT(condition) static_assert(true)  // NOLINT(cppcoreguidelines-macro-usage)
 #include <toml++/toml.h>
 
-#include "crdt/nearest.h"
+#include "common/text/nearest.h"
 #include "server/config/text_file.h"
 
 namespace starling {

@@ -8,7 +8,7 @@
 #include <cstdlib>
 
 #include "common/text/glob.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/table/refusals.h"

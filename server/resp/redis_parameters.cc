@@ -6,7 +6,7 @@
 #include <limits>
 #include <span>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/call.h"
 
 namespace starling::resp {

@@ -7,7 +7,7 @@
 #include <optional>
 
 #include "common/try.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/call.h"
 #include "server/resp/redis_parameters.h"
 #include "server/resp/server.h"

@@ -6,7 +6,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/entry.h"
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 #include "tests/crdt/replica.h"
 
 namespace {

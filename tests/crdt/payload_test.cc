@@ -7,7 +7,7 @@
 #include <doctest/doctest.h>
 
 #include "crdt/deadline.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "tests/crdt/property.h"
 #include "tests/crdt/random_values.h"
 

@@ -12,18 +12,18 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/aw_set.h"
 #include "crdt/cell.h"
 #include "crdt/deadline.h"
 #include "crdt/digest.h"
 #include "crdt/entry.h"
-#include "crdt/ew_flag.h"
 #include "crdt/hash.h"
 #include "crdt/hybrid_clock.h"
-#include "crdt/mv_register.h"
-#include "crdt/sorted_set.h"
 #include "crdt/state_join.h"
-#include "crdt/string.h"
+#include "crdt/types/aw_set.h"
+#include "crdt/types/ew_flag.h"
+#include "crdt/types/mv_register.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/string.h"
 
 namespace starling::test {
 

@@ -1,4 +1,4 @@
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 
 #include <algorithm>
 #include <array>

@@ -1,11 +1,11 @@
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 
 #include <limits>
 #include <string>
 
 #include <doctest/doctest.h>
 
-#include "crdt/total_codec.h"
+#include "crdt/types/total_codec.h"
 #include "tests/crdt/property.h"
 
 namespace starling::test {

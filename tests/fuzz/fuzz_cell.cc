@@ -1,8 +1,8 @@
 // Decodes any bytes as a stored cell or key. They must be refused, or encode to the same bytes
 // again.
-#include "crdt/bitmap.h"
 #include "crdt/cell.h"
 #include "crdt/digest.h"
+#include "crdt/types/bitmap.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace {

@@ -16,10 +16,10 @@
 #include "storage/disk/facts.h"
 #include "storage/disk/log_segment.h"
 #include "storage/disk/position_file.h"
-#include "storage/memory_store.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/resp/test_server.h"
 #include "tests/storage/store_helpers.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::test {
 namespace {

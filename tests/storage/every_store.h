@@ -4,9 +4,9 @@
 
 #include <memory>
 
-#include "storage/memory_store.h"
 #include "storage/rocksdb/rocksdb_store.h"
 #include "tests/storage/store_helpers.h"
+#include "tests/support/memory_store.h"
 #include "tests/support/temp_dir.h"
 
 namespace starling::test {

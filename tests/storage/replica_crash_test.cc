@@ -15,12 +15,12 @@
 #include "crdt/varint.h"
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/state_machine/group.h"
-#include "storage/memory_store.h"
 #include "storage/rocksdb/rocksdb_store.h"
 #include "tests/storage/crash_site.h"
 #include "tests/storage/replica_crash_points.h"
 #include "tests/storage/replica_workload.h"
 #include "tests/storage/store_helpers.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::test {
 namespace {

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "client/kvctl/commands/command_lists.h"
-#include "crdt/nearest.h"
+#include "common/text/nearest.h"
 
 namespace starling::cli {
 namespace {

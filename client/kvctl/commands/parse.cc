@@ -13,7 +13,7 @@
 #include "client/kvctl/base/trace.h"
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/profiles.h"
-#include "crdt/nearest.h"
+#include "common/text/nearest.h"
 
 namespace starling::cli {
 namespace {

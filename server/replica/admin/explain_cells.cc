@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "common/try.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "crdt/varint.h"
 #include "server/replica/admin/explain.h"
 #include "server/replica/base/bytes_json.h"

@@ -7,9 +7,9 @@
 #include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
-#include "crdt/sorted_set.h"
-#include "crdt/stream.h"
-#include "crdt/string.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/stream.h"
+#include "crdt/types/string.h"
 #include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {

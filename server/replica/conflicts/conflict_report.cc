@@ -4,7 +4,7 @@
 
 #include "common/text/hex.h"
 #include "common/text/utf8.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/base/bytes_json.h"
 #include "server/replica/base/text_format.h"
 

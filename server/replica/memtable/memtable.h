@@ -11,8 +11,8 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
-#include "crdt/list.h"
 #include "crdt/small_vector.h"
+#include "crdt/types/list.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/base/yielder.h"

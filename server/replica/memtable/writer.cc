@@ -1,7 +1,7 @@
 #include "server/replica/memtable/writer.h"
 
-#include "crdt/list.h"
 #include "crdt/mutants.h"
+#include "crdt/types/list.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {

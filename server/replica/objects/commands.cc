@@ -7,9 +7,9 @@
 #include <span>
 
 #include "crdt/deadline.h"
-#include "crdt/ew_flag.h"
-#include "crdt/mv_register.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/ew_flag.h"
+#include "crdt/types/mv_register.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/restore.h"
 #include "server/replica/objects/types/counted_register.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 #include "server/replica/memtable/indexes/position_index.h"
 
 namespace starling::replica {

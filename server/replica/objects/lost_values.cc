@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "crdt/mv_register.h"
+#include "crdt/types/mv_register.h"
 #include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/objects/types/bitmap.h"
 #include "server/replica/objects/types/counted_register.h"

@@ -5,7 +5,7 @@
 #include <span>
 #include <string_view>
 
-#include "crdt/mv_register.h"
+#include "crdt/types/mv_register.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/replica/objects/types/counted_register.h"

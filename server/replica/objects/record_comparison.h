@@ -5,7 +5,7 @@
 #include <string>
 
 #include "crdt/object_record.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/objects/object.h"
 #include "wire/restore.h"
 

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "crdt/deadline.h"
-#include "crdt/hyperloglog.h"
 #include "crdt/internal_db.h"
-#include "crdt/list.h"
 #include "crdt/object_record.h"
-#include "crdt/sorted_set.h"
-#include "crdt/stream_group.h"
+#include "crdt/types/hyperloglog.h"
+#include "crdt/types/list.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/stream_group.h"
 #include "crdt/varint.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/objects/record_comparison.h"

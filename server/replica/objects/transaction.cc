@@ -6,7 +6,7 @@
 
 #include "crdt/deadline.h"
 #include "crdt/mutants.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 
 namespace starling::replica {
 namespace {

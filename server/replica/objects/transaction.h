@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "crdt/entry.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/memtable.h"
 #include "server/replica/objects/eviction_marks.h"

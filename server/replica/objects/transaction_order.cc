@@ -2,7 +2,7 @@
 // they are: each call merges them with the changes, at a cost that hardly grows with their number.
 #include <utility>
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/memtable/cells/list_ends.h"
 #include "server/replica/objects/transaction.h"
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/bitmap.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/client_line.h"
 #include "server/resp/session/client_name.h"

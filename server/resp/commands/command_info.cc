@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "common/text/glob.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/table/command_keys.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "common/text/glob.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/access/user_changes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/client_name.h"
 #include "server/resp/session/permissions.h"

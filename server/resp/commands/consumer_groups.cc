@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"

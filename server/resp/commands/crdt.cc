@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/objects/lost_values.h"
 #include "server/replica/shards/shards.h"
 #include "server/resp/commands/families.h"

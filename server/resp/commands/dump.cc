@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/mv_register.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/mv_register.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/replica/objects/types/json.h"

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/geo_grid.h"

@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "crdt/deadline.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"

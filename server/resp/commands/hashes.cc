@@ -4,7 +4,7 @@
 #include <string>
 #include <utility>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/element_scan.h"

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/mv_register.h"
+#include "crdt/types/mv_register.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/replica/objects/types/hyperloglog.h"

@@ -1,4 +1,4 @@
-// Lists: one cell per element, in the order of positions (crdt/list.h).
+// Lists: one cell per element, in the order of positions (crdt/types/list.h).
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/list.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/set_elements.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/element_scan.h"

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/aw_set.h"
-#include "crdt/string.h"
+#include "crdt/types/aw_set.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/values/elements.h"

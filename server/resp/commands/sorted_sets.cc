@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "crdt/sorted_set.h"
-#include "crdt/string.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"

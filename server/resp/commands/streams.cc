@@ -1,4 +1,4 @@
-// Streams: one cell per entry, in the order of IDs (crdt/stream.h).
+// Streams: one cell per entry, in the order of IDs (crdt/types/stream.h).
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/stream.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"

@@ -9,7 +9,7 @@
 #include "common/text/hex.h"
 #include "crdt/deadline.h"
 #include "crdt/origin_stream.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/bitmap.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/replica/objects/types/counter.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/access/user_changes.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/free_buffer.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "crdt/varint.h"
 
 namespace starling::resp {

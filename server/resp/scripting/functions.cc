@@ -5,7 +5,7 @@
 
 #include "common/text/glob.h"
 #include "common/try.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
 #include "wire/rdb/payload.h"

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
 #include "server/scripts/sha1.h"

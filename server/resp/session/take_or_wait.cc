@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "crdt/mutants.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/session/session.h"
 
 namespace starling::resp {

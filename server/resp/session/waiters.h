@@ -16,7 +16,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/dotted_cell.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/base/object_key_hash.h"
 #include "server/resp/backend.h"
 #include "server/resp/session/queue_turn.h"

@@ -6,7 +6,7 @@
 #include <memory>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/resp/protocol/arguments.h"
 #include "server/resp/table/command_table.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "crdt/entry.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "crdt/varint.h"
 #include "server/resp/values/redis_dump.h"
 

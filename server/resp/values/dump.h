@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::resp {

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "common/free_buffer.h"
-#include "crdt/sorted_set.h"
-#include "crdt/string.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/types/counted_register.h"
 
 namespace starling::resp {

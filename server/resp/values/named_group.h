@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "crdt/dotted_cell.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/replica/objects/types/stream.h"

@@ -2,7 +2,7 @@
 
 #include <cstdint>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 namespace starling::resp {
 

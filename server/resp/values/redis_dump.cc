@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/resp/values/dump.h"
 #include "server/resp/values/elements.h"
 #include "wire/rdb/payload.h"

@@ -1,6 +1,6 @@
 #include "server/resp/values/scored.h"
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/resp/values/elements.h"
 

@@ -5,7 +5,7 @@
 #include <limits>
 #include <string>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 namespace starling::resp {
 namespace {

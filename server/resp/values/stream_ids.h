@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/resp/call.h"
 
 namespace starling::resp {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "crdt/cell_key.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 
 namespace starling::resp {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 

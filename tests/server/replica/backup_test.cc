@@ -13,7 +13,7 @@
 
 #include "crdt/internal_db.h"
 #include "crdt/object_record.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/checkpoint/pages/backup_context.h"
 #include "server/replica/checkpoint/pages/backup_page.h"
 #include "server/replica/objects/restore.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/objects/flush.h"
 #include "server/replica/objects/keyspace.h"

@@ -6,7 +6,7 @@
 #include <random>
 #include <set>
 
-#include "crdt/aw_set.h"
+#include "crdt/types/aw_set.h"
 #include "server/replica/memtable/stored/stored_object.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/two_groups.h"

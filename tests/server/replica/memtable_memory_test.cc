@@ -9,8 +9,8 @@
 #include "crdt/allocated.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/memtable/memtable.h"
-#include "storage/memory_store.h"
 #include "tests/server/replica/allocations.h"
+#include "tests/support/memory_store.h"
 
 namespace {
 std::size_t taken = 0;  // as the allocator of kvd rounds it

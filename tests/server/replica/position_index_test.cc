@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 #include "server/replica/memtable/kills.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/test_yielder.h"

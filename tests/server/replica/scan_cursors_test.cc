@@ -2,7 +2,7 @@
 
 #include <doctest/doctest.h>
 
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::replica {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/aw_set.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/aw_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/memtable/kills.h"
 #include "tests/server/replica/test_group.h"
 #include "tests/server/replica/test_yielder.h"

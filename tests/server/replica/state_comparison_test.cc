@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 
 #include "crdt/varint.h"
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 #include "wire/frame.h"
 
 namespace starling::replica {

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::test {
 

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/objects/merged_order.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/replica/objects/types/list.h"

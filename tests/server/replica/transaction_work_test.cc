@@ -4,7 +4,7 @@
 #include <string>
 #include <string_view>
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/objects/types/counted_register.h"
 #include "server/replica/objects/types/list.h"
 #include "server/replica/objects/types/set_elements.h"

@@ -3,7 +3,7 @@
 #include <cmath>
 #include <limits>
 
-#include "crdt/mv_register.h"
+#include "crdt/types/mv_register.h"
 #include "tests/server/resp/test_server.h"
 #include "wire/json/parse.h"
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "server/resp/backend.h"
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::test {
 

@@ -4,7 +4,7 @@
 #include <random>
 #include <set>
 
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/resp/call.h"
 #include "tests/server/resp/test_server.h"
 

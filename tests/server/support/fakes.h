@@ -15,7 +15,7 @@
 #include "server/net/core.h"
 #include "server/runtime/driver.h"
 #include "server/runtime/loop.h"
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 #include "wire/codec.h"
 
 namespace starling::test {

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/sorted_set.h"
-#include "crdt/stream.h"
-#include "crdt/string.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/stream.h"
+#include "crdt/types/string.h"
 #include "server/replica/conflicts/conflict_finder.h"
 #include "server/replica/memtable/cells/counts.h"
 #include "tests/sim/checkers/checkers.h"

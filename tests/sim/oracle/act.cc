@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "crdt/bitmap.h"
 #include "crdt/internal_db.h"
+#include "crdt/types/bitmap.h"
 #include "server/scripts/sha1.h"
 #include "tests/sim/base/redis_command.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 namespace starling::sim {
 

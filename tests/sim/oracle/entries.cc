@@ -2,11 +2,11 @@
 // the cell that it writes or removes, and atoms have the names of cells.
 #include <cstdio>
 
-#include "crdt/bitmap.h"
 #include "crdt/deadline.h"
 #include "crdt/json/cells.h"
-#include "crdt/sorted_set.h"
-#include "crdt/stream_group.h"
+#include "crdt/types/bitmap.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/stream_group.h"
 #include "crdt/varint.h"
 #include "tests/sim/oracle/act.h"
 #include "tests/sim/oracle/oracle.h"

@@ -7,7 +7,7 @@
 #include <limits>
 #include <utility>
 
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "tests/sim/base/redis_command.h"
 #include "tests/sim/oracle/act.h"
 

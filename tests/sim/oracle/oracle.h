@@ -17,8 +17,8 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
-#include "crdt/hyperloglog.h"
-#include "crdt/stream.h"
+#include "crdt/types/hyperloglog.h"
+#include "crdt/types/stream.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "tests/sim/oracle/document.h"
 #include "wire/messages.h"

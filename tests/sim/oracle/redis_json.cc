@@ -4,7 +4,7 @@
 #include <map>
 
 #include "crdt/json/cells.h"
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "tests/sim/oracle/redis.h"
 #include "wire/json/parse.h"
 #include "wire/json/path.h"

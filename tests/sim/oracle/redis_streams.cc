@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "tests/sim/oracle/redis.h"
 
 namespace starling::sim {

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "storage/memory_store.h"
 #include "tests/sim/base/fuse.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::sim {
 

@@ -6,7 +6,7 @@
 
 #include "crdt/varint.h"
 #include "storage/expanded_snapshot.h"
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 namespace starling::sim {
 namespace {

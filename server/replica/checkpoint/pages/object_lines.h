@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/checkpoint/pages/object_rows.h"
 
 namespace starling::replica {

@@ -6,14 +6,14 @@
 #include <string_view>
 #include <utility>
 
-#include "crdt/hyperloglog.h"
 #include "crdt/internal_db.h"
-#include "crdt/list.h"
-#include "crdt/mv_register.h"
-#include "crdt/sorted_set.h"
-#include "crdt/stream_copy.h"
-#include "crdt/stream_group.h"
-#include "crdt/string.h"
+#include "crdt/types/hyperloglog.h"
+#include "crdt/types/list.h"
+#include "crdt/types/mv_register.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/stream_copy.h"
+#include "crdt/types/stream_group.h"
+#include "crdt/types/string.h"
 #include "crdt/varint.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/cells/counts.h"

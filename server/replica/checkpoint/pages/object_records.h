@@ -10,7 +10,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/object_record.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/checkpoint/pages/object_rows.h"
 
 namespace starling::replica {

@@ -1,8 +1,8 @@
 #include "server/replica/checkpoint/pages/object_rows.h"
 
-#include "crdt/bitmap.h"
-#include "crdt/hyperloglog.h"
 #include "crdt/json/reader.h"
+#include "crdt/types/bitmap.h"
+#include "crdt/types/hyperloglog.h"
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/memtable/cells/counts.h"
 

@@ -12,7 +12,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 #include "server/replica/memtable/cells/cells.h"
 
 namespace starling::replica {

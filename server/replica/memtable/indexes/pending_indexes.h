@@ -12,7 +12,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "server/replica/base/yielder.h"
 #include "server/replica/memtable/indexes/cell_indexes.h"
 #include "storage/store.h"

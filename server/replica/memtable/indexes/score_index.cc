@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "crdt/allocated.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/base/linear_hash_map.h"
 #include "server/replica/base/prefetch.h"
 #include "server/replica/base/rank_tree.h"

@@ -5,7 +5,7 @@
 
 #include "common/try.h"
 #include "crdt/mutants.h"
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 #include "server/replica/memtable/memtable.h"
 
 namespace starling::replica {

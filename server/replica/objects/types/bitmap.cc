@@ -4,7 +4,7 @@
 #include <functional>
 #include <string_view>
 
-#include "crdt/bitmap.h"
+#include "crdt/types/bitmap.h"
 #include "server/replica/objects/types/counted_register.h"
 
 namespace starling::replica {

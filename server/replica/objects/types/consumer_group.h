@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "server/replica/objects/types/stream.h"
 
 namespace starling::replica {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "crdt/sorted_set.h"
-#include "crdt/string.h"
+#include "crdt/types/sorted_set.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {

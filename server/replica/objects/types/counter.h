@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 #include "server/replica/objects/object.h"
 #include "server/replica/objects/types/counted_register.h"
 

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "crdt/hyperloglog.h"
+#include "crdt/types/hyperloglog.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {

@@ -9,14 +9,13 @@
 #include <string_view>
 #include <vector>
 
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {
 
-// Each element is one cell, named by its position (crdt/list.h). Element numbers count from the
-// left, from 0.
-// Valid while the Object is. Runs on: main thread, within one step.
+// Each element is one cell, named by its position (crdt/types/list.h). Element numbers count from
+// the left, from 0. Valid while the Object is. Runs on: main thread, within one step.
 class List {
  public:
   explicit List(Object& object) : object_(object), tx_(object.transaction()) {}

@@ -4,7 +4,7 @@
 #include <span>
 #include <string_view>
 
-#include "crdt/mv_register.h"
+#include "crdt/types/mv_register.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {

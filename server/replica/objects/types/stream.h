@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "crdt/stream.h"
-#include "crdt/stream_copy.h"
+#include "crdt/types/stream.h"
+#include "crdt/types/stream_copy.h"
 #include "server/replica/objects/object.h"
 
 namespace starling::replica {

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "wire/messages.h"
 
 namespace starling::replica {

@@ -12,7 +12,7 @@
 
 #include "crdt/cell_key.h"
 #include "crdt/entry.h"
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 #include "server/replica/base/object_key_hash.h"
 
 namespace starling::replica {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "crdt/entry.h"
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "server/replica/base/object_key_hash.h"
 #include "server/replica/state_machine/observers/blocked_keys.h"
 

@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 
 namespace starling {
 

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "crdt/stream.h"
+#include "crdt/types/stream.h"
 #include "crdt/version_vector.h"
 
 namespace starling {

@@ -1,4 +1,4 @@
-#include "crdt/nearest.h"
+#include "common/text/nearest.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -1,4 +1,4 @@
-#include "storage/memory_store.h"
+#include "tests/support/memory_store.h"
 
 #include <utility>
 

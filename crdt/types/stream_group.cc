@@ -1,4 +1,4 @@
-#include "crdt/stream_group.h"
+#include "crdt/types/stream_group.h"
 
 #include <algorithm>
 #include <utility>

@@ -3,7 +3,7 @@
 
 #include <cmath>
 
-#include "crdt/total.h"
+#include "crdt/types/total.h"
 #include "crdt/varint.h"
 
 namespace starling {

@@ -1,4 +1,4 @@
-#include "crdt/sorted_set.h"
+#include "crdt/types/sorted_set.h"
 
 #include <algorithm>
 #include <array>

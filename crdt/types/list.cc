@@ -1,4 +1,4 @@
-#include "crdt/list.h"
+#include "crdt/types/list.h"
 
 #include <cstring>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "crdt/bitmap.h"
+#include "crdt/types/bitmap.h"
 
 #include <algorithm>
 #include <cstring>

@@ -1,4 +1,4 @@
-#include "crdt/string.h"
+#include "crdt/types/string.h"
 
 #include <algorithm>
 #include <array>
