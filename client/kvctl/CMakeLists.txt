@@ -1,12 +1,13 @@
 # kvctl. A folder includes only folders below it (tools/check_borders.py).
 #
-#   commands/  the command table, the parser, the help, and the small commands
+#   commands/  the command table, the parser, the help, and the small commands; health/ has doctor, top and verify
 #   backup/    backup and restore
-#   export/    export to a file or to a Redis
 #   feed/      follows the change feed: watch; mirror/ copies for an edge, and mqtt/ is the bridge
-#   import/    import from files and servers; text/ reads NDJSON, JSON and CSV
-#   follow/    applies the replication stream of a Redis, or an append-only file
-#   load/      shared by all imports: options, the journal, and writing keys to a node
+#   migrate/   moves data between Starling and other systems
+#     export/  to a file or to a Redis
+#     import/  from files and servers; text/ reads NDJSON, JSON and CSV
+#     follow/  applies the replication stream of a Redis, or an append-only file
+#     load/    shared by all imports: options, the journal, and writing keys to a node
 #   base/      shared by all commands: the session, input and output
 #   redis/     reads a Redis server or cluster; replication/ reads dumps and command streams
 #   os/        files, processes and signals
@@ -95,16 +96,16 @@ starling_library(starling_cli
     commands/completion.cc
     commands/data_commands.cc
     commands/demo.cc
-    commands/doctor.cc
+    commands/health/doctor.cc
     commands/explain_commands.cc
     commands/feed_commands.cc
     commands/help.cc
     commands/learning_commands.cc
-    commands/load_meter.cc
+    commands/health/load_meter.cc
     commands/local_cluster.cc
     commands/lost_commands.cc
-    commands/member_check.cc
-    commands/member_comparison.cc
+    commands/health/member_check.cc
+    commands/health/member_comparison.cc
     commands/node_commands.cc
     commands/parse.cc
     commands/profile_command.cc
@@ -114,20 +115,20 @@ starling_library(starling_cli
     commands/requests.cc
     commands/run_command.cc
     commands/salvage_command.cc
-    commands/service_findings.cc
+    commands/health/service_findings.cc
     commands/shard_command.cc
     commands/shell.cc
-    commands/strong_advice.cc
+    commands/health/strong_advice.cc
     commands/strong_command.cc
-    commands/top.cc
+    commands/health/top.cc
     commands/user_command.cc
     commands/value_commands.cc
-    commands/verify.cc
-    export/export_command.cc
-    export/export_file.cc
-    export/export_pages.cc
-    export/export_redis.cc
-    export/redis_target.cc
+    commands/health/verify.cc
+    migrate/export/export_command.cc
+    migrate/export/export_file.cc
+    migrate/export/export_pages.cc
+    migrate/export/export_redis.cc
+    migrate/export/redis_target.cc
     feed/mirror/adoption.cc
     feed/mqtt/broker.cc
     feed/mirror/change_copier.cc
@@ -155,42 +156,42 @@ starling_library(starling_cli
     feed/service_report.cc
     feed/mirror/upload_guard.cc
     feed/watch_command.cc
-    follow/batch_sender.cc
-    follow/change_applier.cc
-    follow/change_effects.cc
-    follow/change_translator.cc
-    follow/command_writer.cc
-    follow/follow.cc
-    follow/follow_notes.cc
-    follow/follow_report.cc
-    follow/followed_server.cc
-    follow/key_refetcher.cc
-    follow/key_sample.cc
-    follow/key_sweeper.cc
-    follow/message_relay.cc
-    follow/postponed_ttls.cc
-    follow/resume_point.cc
-    follow/resume_store.cc
-    follow/run_fence.cc
-    follow/ttl_tracker.cc
-    import/aof_import.cc
-    import/aof_manifest.cc
-    import/dump_import.cc
-    import/import_command.cc
-    import/server_import.cc
-    import/source_settings.cc
-    import/text/json_records.cc
-    import/text/line_import.cc
-    import/text/ndjson.cc
-    import/text/record_shape.cc
-    import/text/table_records.cc
-    load/cluster_loader.cc
-    load/function_libraries.cc
-    load/import_journal.cc
-    load/import_messages.cc
-    load/import_options.cc
-    load/key_loader.cc
-    load/selection.cc
+    migrate/follow/batch_sender.cc
+    migrate/follow/change_applier.cc
+    migrate/follow/change_effects.cc
+    migrate/follow/change_translator.cc
+    migrate/follow/command_writer.cc
+    migrate/follow/follow.cc
+    migrate/follow/follow_notes.cc
+    migrate/follow/follow_report.cc
+    migrate/follow/followed_server.cc
+    migrate/follow/key_refetcher.cc
+    migrate/follow/key_sample.cc
+    migrate/follow/key_sweeper.cc
+    migrate/follow/message_relay.cc
+    migrate/follow/postponed_ttls.cc
+    migrate/follow/resume_point.cc
+    migrate/follow/resume_store.cc
+    migrate/follow/run_fence.cc
+    migrate/follow/ttl_tracker.cc
+    migrate/import/aof_import.cc
+    migrate/import/aof_manifest.cc
+    migrate/import/dump_import.cc
+    migrate/import/import_command.cc
+    migrate/import/server_import.cc
+    migrate/import/source_settings.cc
+    migrate/import/text/json_records.cc
+    migrate/import/text/line_import.cc
+    migrate/import/text/ndjson.cc
+    migrate/import/text/record_shape.cc
+    migrate/import/text/table_records.cc
+    migrate/load/cluster_loader.cc
+    migrate/load/function_libraries.cc
+    migrate/load/import_journal.cc
+    migrate/load/import_messages.cc
+    migrate/load/import_options.cc
+    migrate/load/key_loader.cc
+    migrate/load/selection.cc
   DEPS starling_backup_files starling_client starling_echoes starling_json starling_migration starling_tls starling_trace_context
     lib::cli11 lib::edit lib::json lib::fmt lib::mosquitto lib::toml)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")

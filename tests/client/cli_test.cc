@@ -14,7 +14,7 @@
 #include "client/kvctl/commands/completion.h"
 #include "client/kvctl/commands/help.h"
 #include "client/kvctl/commands/parse.h"
-#include "client/kvctl/import/text/ndjson.h"
+#include "client/kvctl/migrate/import/text/ndjson.h"
 #include "client/src/convert.h"
 #include "common/text/base64.h"
 #include "common/text/utf8.h"

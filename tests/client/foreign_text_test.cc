@@ -9,8 +9,8 @@
 
 #include <doctest/doctest.h>
 
-#include "client/kvctl/import/text/json_records.h"
-#include "client/kvctl/import/text/table_records.h"
+#include "client/kvctl/migrate/import/text/json_records.h"
+#include "client/kvctl/migrate/import/text/table_records.h"
 
 namespace starling::cli {
 namespace {

@@ -1,5 +1,5 @@
 // The journal of an import: which files it takes for its own.
-#include "client/kvctl/load/import_journal.h"
+#include "client/kvctl/migrate/load/import_journal.h"
 
 #include <filesystem>
 #include <fstream>

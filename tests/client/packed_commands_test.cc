@@ -1,4 +1,4 @@
-#include "client/kvctl/load/packed_commands.h"
+#include "client/kvctl/migrate/load/packed_commands.h"
 
 #include <cstdint>
 #include <limits>

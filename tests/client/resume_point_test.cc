@@ -1,4 +1,4 @@
-#include "client/kvctl/follow/resume_point.h"
+#include "client/kvctl/migrate/follow/resume_point.h"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The keys and databases that an import takes, and whether two imports may meet.
-#include "client/kvctl/load/selection.h"
+#include "client/kvctl/migrate/load/selection.h"
 
 #include <string>
 

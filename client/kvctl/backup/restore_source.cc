@@ -4,7 +4,7 @@
 
 #include "client/kvctl/backup/manifest.h"
 #include "client/kvctl/base/terminal.h"
-#include "client/kvctl/follow/follow_notes.h"
+#include "client/kvctl/migrate/follow/follow_notes.h"
 #include "common/try.h"
 #include "crdt/cell_key.h"
 #include "crdt/internal_db.h"

@@ -1,7 +1,7 @@
 // Commands that read or write many keys.
 #include "client/kvctl/commands/command_lists.h"
-#include "client/kvctl/export/export_command.h"
-#include "client/kvctl/import/import_command.h"
+#include "client/kvctl/migrate/export/export_command.h"
+#include "client/kvctl/migrate/import/import_command.h"
 
 namespace starling::cli {
 

@@ -13,7 +13,7 @@
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "client/kvctl/commands/member_comparison.h"
+#include "client/kvctl/commands/health/member_comparison.h"
 
 namespace starling::cli {
 namespace {

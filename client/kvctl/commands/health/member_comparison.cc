@@ -1,0 +1,128 @@
+#include "client/kvctl/commands/health/member_comparison.h"
+
+#include <algorithm>
+#include <array>
+#include <future>
+#include <iterator>
+#include <ranges>
+
+#include "client/kvctl/base/terminal.h"
+#include "common/try.h"
+
+namespace starling::cli {
+namespace {
+
+using Json = nlohmann::ordered_json;
+
+struct KeyDifference {
+  std::uint64_t hash = 0;
+  std::array<std::string, 2> digests;  // at both members; empty: the key is missing there
+  friend bool operator==(const KeyDifference&, const KeyDifference&) = default;
+};
+using KeyDifferences = std::map<std::string, KeyDifference>;  // by {"db":0,"key":"k"}
+
+// Notes the keys whose lines only this side has.
+void note_own_lines(std::size_t side, const std::vector<std::string>& lines,
+                    const std::vector<std::string>& others, KeyDifferences& keys) {
+  std::vector<std::string> own;
+  std::ranges::set_difference(lines, others, std::back_inserter(own));
+  for (const std::string& text : own) {
+    Json line = Json::parse(text, nullptr, false);
+    if (line.is_object() && line.contains("key") && line.contains("digest")) {
+      KeyDifference& key = keys[Json{{"db", line["db"]}, {"key", line["key"]}}.dump()];
+      key.hash = line.value("hash", std::uint64_t{0});
+      key.digests.at(side) = line["digest"].dump();
+    }
+  }
+}
+
+// The keys of a bucket that differ. With `hashes`, only these keys.
+std::expected<KeyDifferences, CheckError> different_keys(MemberCheck& one, MemberCheck& other,
+                                                         unsigned bucket,
+                                                         const std::set<std::uint64_t>& hashes) {
+  auto reading = std::async([&] { return other.keys_in(bucket, hashes); });
+  const auto here = one.keys_in(bucket, hashes);
+  const auto there = reading.get();
+  if (!here || !there) {
+    return std::unexpected(!here ? CheckError{&one, here.error()}
+                                 : CheckError{&other, there.error()});
+  }
+  KeyDifferences keys;
+  note_own_lines(0, *here, *there, keys);
+  note_own_lines(1, *there, *here, keys);
+  return keys;
+}
+
+// Those of `suspects` that still differ in the same way.
+std::expected<KeyDifferences, CheckError> unchanged_keys(MemberCheck& one, MemberCheck& other,
+                                                         unsigned bucket,
+                                                         const KeyDifferences& suspects) {
+  // Each hash costs a seek. For more of them a scan of the bucket is faster.
+  constexpr std::size_t max_hashes = 1000;
+  std::set<std::uint64_t> hashes;
+  if (suspects.size() <= max_hashes) {
+    for (const KeyDifference& key : std::views::values(suspects)) {
+      hashes.insert(key.hash);
+    }
+  }
+  auto keys = different_keys(one, other, bucket, hashes);
+  if (keys) {
+    std::erase_if(*keys, [&](const auto& key) {
+      const auto before = suspects.find(key.first);
+      return before == suspects.end() || before->second != key.second;
+    });
+  }
+  return keys;
+}
+
+std::map<unsigned, KeyDifferences> different_buckets(const MemberCheck& one,
+                                                     const MemberCheck& other) {
+  std::vector<std::pair<unsigned, std::string>> different;
+  std::ranges::set_symmetric_difference(one.buckets(), other.buckets(),
+                                        std::back_inserter(different));
+  std::map<unsigned, KeyDifferences> buckets;
+  for (const unsigned bucket : std::views::keys(different)) {
+    buckets[bucket] = {};
+  }
+  return buckets;
+}
+
+}  // namespace
+
+// Writes that are on their way make many keys differ. So each round first lets both members catch
+// up with each other, and keeps only the keys that have the same two digests as before. No sound
+// key passes three rounds. Assume that only A has some value in round 1. B has seen this value in
+// round 2, so it lacks it only after a remove. A has seen that remove in round 3, and its digest
+// changes.
+std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, MemberCheck& other) {
+  constexpr int rounds = 3;
+  const std::string note = "compares " + one.name() + " with " + other.name();
+  std::map<unsigned, KeyDifferences> suspects = different_buckets(one, other);
+  for (int round = 0; round < rounds && !suspects.empty(); ++round) {
+    for (const auto& [member, source] : {std::pair(&other, &one), std::pair(&one, &other)}) {
+      const auto caught_up = TRY(member->catches_up_with(*source));
+      if (!caught_up) {
+        return MemberComparison{.lagging = member->name(), .diverged = {}};
+      }
+      member->release_snapshot();
+    }
+    Progress progress(one.cells(), Progress::Unit::keys);
+    std::uint64_t done = 0;
+    for (auto& [bucket, before] : suspects) {
+      auto now = TRY(round == 0 ? different_keys(one, other, bucket, {})
+                                : unchanged_keys(one, other, bucket, before));
+      before = std::move(now);
+      done += one.cells() / suspects.size();
+      progress.show(done, done, note);
+    }
+    std::erase_if(suspects, [](const auto& bucket) { return bucket.second.empty(); });
+  }
+  MemberComparison comparison;
+  for (const KeyDifferences& keys : std::views::values(suspects)) {
+    std::ranges::copy(std::views::keys(keys),
+                      std::inserter(comparison.diverged, comparison.diverged.end()));
+  }
+  return comparison;
+}
+
+}  // namespace starling::cli

@@ -1,0 +1,22 @@
+// The records of an import from a text file: each of them changes one key.
+#pragma once
+
+#include <cstdint>
+#include <expected>
+#include <functional>
+#include <string>
+
+#include "client/kvctl/migrate/import/text/ndjson.h"
+
+namespace starling::cli {
+
+struct Record {
+  std::uint64_t line = 0;  // on which the record begins
+  std::string text;        // the bytes of the record, which decide whether it was loaded before
+  std::expected<ImportLine, std::string> content;
+};
+
+// Fills the next record. False at the end.
+using NextRecord = std::function<bool(Record& record)>;
+
+}  // namespace starling::cli
