@@ -404,7 +404,7 @@ starling_library(starling_config
     config/text_file.cc
     config/url.cc
     config/address.cc
-  DEPS starling_file starling_wire starling_tls lib::cli11 lib::toml)
+  DEPS starling_file starling_text starling_wire starling_tls lib::cli11 lib::toml)
 
 # The web page becomes a part of the program.
 set(web_files api.js charts.js cluster.js conflicts.js digests.js dom.js faults.js figures.js format.js index.html
