@@ -26,11 +26,11 @@ class ByteWriter {
   ByteWriter& operator=(ByteWriter&&) = delete;
   ~ByteWriter() { flush(); }
 
-  // Lets `write(char*)` write up to `most` bytes. It returns their end. Requires that `most` is
+  // Lets `write(char*)` write up to `max` bytes. It returns their end. Requires that `max` is
   // small, as it is for every field except a string.
   template <typename Write>
-  [[gnu::always_inline]] void put(std::size_t most, const Write& write) {
-    if (static_cast<std::size_t>(fields_.data() + fields_.size() - end_) < most) {
+  [[gnu::always_inline]] void put(std::size_t max, const Write& write) {
+    if (static_cast<std::size_t>(fields_.data() + fields_.size() - end_) < max) {
       flush();
     }
     end_ = write(end_);

@@ -7,7 +7,7 @@
 namespace starling {
 namespace {
 
-constexpr std::size_t most_symbols = 1u << 24;
+constexpr std::size_t max_symbols = 1u << 24;
 
 std::uint64_t mixed(std::uint64_t x) {  // the mixing step of splitmix64 (Steele, Lea, Flood 2014)
   x = (x ^ (x >> 30)) * 0xBF58476D1CE4E5B9ULL;
@@ -137,7 +137,7 @@ std::optional<CodedSymbols> CodedSymbols::decode(std::string_view bytes) {
   ByteReader in(bytes);
   const std::uint64_t size = in.count();
   const std::uint64_t numbers = in.varint();
-  if (!in.ok() || size > most_symbols || numbers > (std::uint64_t{1} << 48)) {
+  if (!in.ok() || size > max_symbols || numbers > (std::uint64_t{1} << 48)) {
     return std::nullopt;
   }
   CodedSymbols decoded(static_cast<std::size_t>(size));

@@ -34,9 +34,9 @@ class ShortString {
       bytes_.back() = static_cast<char>(text.size());
     }
   }
-  // The text, followed by zero bytes if it is shorter than `least_size`.
-  [[nodiscard]] static ShortString with_padding(std::string_view text, std::size_t least_size) {
-    const std::size_t size = std::max(text.size(), least_size);
+  // The text, followed by zero bytes if it is shorter than `min_size`.
+  [[nodiscard]] static ShortString with_padding(std::string_view text, std::size_t min_size) {
+    const std::size_t size = std::max(text.size(), min_size);
     ShortString result;
     if (size > room) {
       std::memset(result.allocate(size) + text.size(), 0, size - text.size());

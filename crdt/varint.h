@@ -28,9 +28,9 @@ void append_in_place(std::string& out, std::size_t size, const Write& write) {
 
 // The same if the size is not known before: `write(char*)` returns the end of its bytes.
 template <typename Write>
-void append_at_most(std::string& out, std::size_t most, const Write& write) {
+void append_at_most(std::string& out, std::size_t max, const Write& write) {
   const std::size_t before = out.size();
-  out.resize_and_overwrite(before + most, [&](char* bytes, std::size_t /*room*/) {
+  out.resize_and_overwrite(before + max, [&](char* bytes, std::size_t /*room*/) {
     return static_cast<std::size_t>(write(bytes + before) - bytes);
   });
 }

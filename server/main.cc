@@ -19,7 +19,7 @@
 
 namespace {
 
-void say(std::FILE* file, const std::string& text) {
+void write_text(std::FILE* file, const std::string& text) {
   std::fwrite(text.data(), 1, text.size(), file);
   std::fflush(file);
 }
@@ -44,7 +44,7 @@ std::string reason_of(const std::exception& error) {
       std::rethrow_exception(thrown);
     }
   } catch (const std::exception& error) {
-    say(stderr, "kvd: " + reason_of(error) + "\n");
+    write_text(stderr, "kvd: " + reason_of(error) + "\n");
     ::_exit(starling::exit_failed);
   }
   std::abort();
@@ -63,13 +63,13 @@ int main(int argc, char** argv) {
   const std::vector<std::string> args(argv + 1, argv + argc);
   if (args == std::vector<std::string>{"--convert-backup"}) {
     const auto converted = starling::convert_backup();
-    say(stderr, converted ? "" : "kvd: " + converted.error().message + "\n");
+    write_text(stderr, converted ? "" : "kvd: " + converted.error().message + "\n");
     return converted ? 0 : converted.error().exit_code();
   }
   const auto config = starling::parse_command_line(
       args, {starling::host_name(), starling::usable_memory_bytes()}, starling::problem_of_files);
   if (!config) {
-    say(config.error().code == 0 ? stdout : stderr, config.error().text);
+    write_text(config.error().code == 0 ? stdout : stderr, config.error().text);
     return config.error().code;
   }
   // Only this user can read the data, whatever the rights of the directories above it.
@@ -77,15 +77,15 @@ int main(int argc, char** argv) {
   starling::Log log;
   auto node = starling::Node::open(*config, log);
   if (!node) {
-    say(stderr, "kvd: " + node.error() + "\n");
+    write_text(stderr, "kvd: " + node.error() + "\n");
     return starling::exit_failed;
   }
   std::set_terminate(usual_handler);
   try {
-    (*node)->run([](const std::string& line) { say(stdout, line + "\n"); });
+    (*node)->run([](const std::string& line) { write_text(stdout, line + "\n"); });
     return 0;
   } catch (const std::exception& error) {
-    say(stderr, "kvd: " + reason_of(error) + "\n");
+    write_text(stderr, "kvd: " + reason_of(error) + "\n");
     return starling::exit_failed;
   }
 }

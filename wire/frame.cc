@@ -91,7 +91,7 @@ std::expected<std::optional<std::string_view>, FrameError> FrameReader::next() {
     return fail(FrameError::bad_checksum);
   }
   consumed_ += frame_header_size + length;
-  longest_body_ = std::clamp(length, longest_body_, most_reserved_);
+  longest_body_ = std::clamp(length, longest_body_, max_reserved_);
   return body;
 }
 

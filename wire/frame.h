@@ -47,10 +47,10 @@ void seal_frame(std::string& frame);
 // next() is not called, the bytes stay in memory.
 class FrameReader {
  public:
-  // A frame gets as much room at once as an earlier one has had, up to `most_reserved` bytes.
+  // A frame gets as much room at once as an earlier one has had, up to `max_reserved` bytes.
   // `buffered` does not count that room.
-  explicit FrameReader(std::size_t max_body, std::size_t most_reserved = 0)
-      : max_body_(max_body), most_reserved_(most_reserved) {}
+  explicit FrameReader(std::size_t max_body, std::size_t max_reserved = 0)
+      : max_body_(max_body), max_reserved_(max_reserved) {}
 
   // Applies from the next frame on. Doors raise the limit after the hello.
   void set_max_body(std::size_t max_body) { max_body_ = max_body; }
@@ -72,11 +72,11 @@ class FrameReader {
   void drop_consumed();
 
   std::size_t max_body_;
-  std::size_t most_reserved_;
+  std::size_t max_reserved_;
   // The length of a frame is a multiple of 8, so every body has the alignment of the buffer.
   std::string buffer_;
   std::size_t consumed_ = 0;
-  std::size_t longest_body_ = 0;  // so far, up to `most_reserved_`
+  std::size_t longest_body_ = 0;  // so far, up to `max_reserved_`
   std::optional<FrameError> error_;
 };
 

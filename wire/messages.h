@@ -240,7 +240,7 @@ struct Interest {
     std::uint32_t count = 0;    // of the sender's clients
     friend bool operator==(const Listeners&, const Listeners&) = default;
   };
-  static constexpr std::size_t most_listeners = 1u << 20;
+  static constexpr std::size_t max_listeners = 1u << 20;
 
   std::vector<std::uint16_t> more;
   std::vector<std::uint16_t> less;

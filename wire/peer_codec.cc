@@ -618,7 +618,7 @@ class PeerDecoder {
 
   std::vector<Interest::Listeners> listeners(capnp::Data::Reader data) {
     constexpr std::size_t each = 12;
-    if (data.size() % each != 0 || data.size() / each > Interest::most_listeners) {
+    if (data.size() % each != 0 || data.size() / each > Interest::max_listeners) {
       checker_.fail(CodecError::bad_value);
       return {};
     }

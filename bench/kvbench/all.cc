@@ -22,7 +22,7 @@ namespace starling::bench {
 namespace {
 
 struct AllOptions {
-  double most_busy_percent = 5;
+  double max_busy_percent = 5;
   bool is_trial = false;
 };
 
@@ -149,13 +149,13 @@ constexpr std::array parts{
 
 // Throws Failure if the load of other programs is too high.
 void check_quiet(double percent, const AllOptions& options, const std::string& when) {
-  if (percent > options.most_busy_percent) {
+  if (percent > options.max_busy_percent) {
     throw Failure(
         fmt::format("the machine was busy {}: other programs and machines used {:.0f} % of its "
                     "processors, so there are no figures",
                     when, percent),
         fmt::format("stop them and run it again; --most-busy allows more than {} %",
-                    options.most_busy_percent));
+                    options.max_busy_percent));
   }
 }
 
@@ -204,7 +204,7 @@ PartRun run_part(const Part& part, const Context& context, const AllOptions& opt
     return PartRun{subcommand.run(context), meter.foreign_percent()};
   };
   PartRun run = attempt();
-  if (run.busy_percent > options.most_busy_percent) {
+  if (run.busy_percent > options.max_busy_percent) {
     say_progress(fmt::format("other programs used {:.0f} % of the processors, so `{}` runs again",
                              run.busy_percent, name));
     run = attempt();
@@ -245,7 +245,7 @@ Subcommand add_all(CLI::App& app) {
   CLI::App* all = app.add_subcommand("all",
                                      "Speed, replication, memory and scale against their targets, "
                                      "on a quiet machine: 50 minutes.");
-  all->add_option("--most-busy", options->most_busy_percent,
+  all->add_option("--most-busy", options->max_busy_percent,
                   "Give no figures if other programs use more percent of all processors")
       ->check(CLI::Range(0.0, 100.0))
       ->capture_default_str();

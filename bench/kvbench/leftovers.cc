@@ -54,8 +54,8 @@ struct Size {
 // Returns the maximum of each size over all nodes.
 Size largest(const Cluster& cluster) {
   Size size;
-  const auto grow = [](double& most, std::uint64_t bytes) {
-    most = std::max(most, static_cast<double>(bytes) / 1e6);
+  const auto grow = [](double& max, std::uint64_t bytes) {
+    max = std::max(max, static_cast<double>(bytes) / 1e6);
   };
   for (std::size_t i = 0; i < cluster.size(); ++i) {
     grow(size.state_mb, cluster.node(i).disk_bytes("state"));

@@ -70,10 +70,10 @@ std::vector<MemoryType> memory_types(std::size_t value_bytes) {
 struct MemoryUse {
   double resident = 0;
   double disk = 0;
-  double least_disk = 0;  // after BGREWRITEAOF
-  double state = 0;       // kvd only: the disk without the log
-  double tables = 0;      // kvd only: memtable size according to kvd
-  double metadata = 0;    // kvd only: dots, times and origins of a cell, according to `explain`
+  double min_disk = 0;  // after BGREWRITEAOF
+  double state = 0;     // kvd only: the disk without the log
+  double tables = 0;    // kvd only: memtable size according to kvd
+  double metadata = 0;  // kvd only: dots, times and origins of a cell, according to `explain`
 };
 
 // Returns the mean metadata size of the cells that `kvctl explain` shows for a key.
@@ -181,7 +181,7 @@ MemoryUse measure_memory(Server& server, const MemoryType& type, const Workload&
     use.metadata = metadata_of(server, type.sample_key);
   }
   rewrite_files(server);
-  use.least_disk = disk();
+  use.min_disk = disk();
   return use;
 }
 
@@ -226,8 +226,8 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     const auto payload = static_cast<double>(type.payload_bytes);
     const auto ratio_of = [](double kvd, double redis) { return redis > 0 ? kvd / redis : 0; };
     const double ratio = ratio_of(ours.resident, theirs.resident);
-    const double disk_ratio = ratio_of(ours.disk, theirs.least_disk);
-    const double least_disk_ratio = ratio_of(ours.least_disk, theirs.least_disk);
+    const double disk_ratio = ratio_of(ours.disk, theirs.min_disk);
+    const double min_disk_ratio = ratio_of(ours.min_disk, theirs.min_disk);
     const double share = 100 * ours.metadata / (ours.metadata + payload);
     types.push_back(
         {{"type", type.name},
@@ -238,21 +238,21 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
            {"disk_bytes", ours.disk},
            {"state_bytes", ours.state},
            {"metadata_bytes", ours.metadata}}},
-         {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.least_disk}}},
+         {"redis", {{"resident_bytes", theirs.resident}, {"disk_bytes", theirs.min_disk}}},
          {"resident_ratio", ratio},
          {"disk_ratio", disk_ratio},
-         {"least_disk_ratio", least_disk_ratio},
+         {"least_disk_ratio", min_disk_ratio},
          {"metadata_percent", share}});
     std::vector<std::string> row{type.name, fmt::format("{:.0f}", payload)};
     for (const double bytes : {ours.resident, theirs.resident}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", ratio));
-    for (const double bytes : {ours.tables, ours.state, ours.disk, theirs.least_disk}) {
+    for (const double bytes : {ours.tables, ours.state, ours.disk, theirs.min_disk}) {
       row.push_back(fmt::format("{:.0f}", bytes));
     }
     row.push_back(fmt::format("{:.2f}", disk_ratio));
-    row.push_back(fmt::format("{:.2f}", least_disk_ratio));
+    row.push_back(fmt::format("{:.2f}", min_disk_ratio));
     row.push_back(fmt::format("{:.1f}", ours.metadata));
     row.push_back(fmt::format("{:.0f}", share));
     table.rows.push_back(row);

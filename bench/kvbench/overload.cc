@@ -85,11 +85,11 @@ class OverloadMeasurement {
 
   OverloadRun measure(double load) {
     server_.settle();
-    const double most = capacity();
-    const double rate = load > 0 ? load * most : std::min(1000.0, most / 100);
+    const double max = capacity();
+    const double rate = load > 0 ? load * max : std::min(1000.0, max / 100);
     server_.settle();
     const NextCommand next = workload_.commands(runs_.size() + 2);
-    OverloadRun run{.load = load, .capacity = most, .sent_per_second = rate, .report = {}};
+    OverloadRun run{.load = load, .capacity = max, .sent_per_second = rate, .report = {}};
     run.report = run_resp_load(server_.port(),
                                {.connections = options_.clients,
                                 .rate = rate,

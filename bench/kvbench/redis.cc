@@ -89,7 +89,7 @@ using Pair = std::array<Server*, 2>;
 void run_side(const Server& server, RespLoad load, const Workload& workload, std::uint64_t seed,
               Side& side) {
   if (workload.removes && load.requests == 0) {
-    load.most_requests = workload.preload_count;
+    load.max_requests = workload.preload_count;
   }
   const auto [report, cpu_us_per_op] = cost_of(server, load, workload.commands(seed));
   side.per_second.push_back(report.per_second());

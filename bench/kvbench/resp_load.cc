@@ -214,7 +214,7 @@ class LoadRun {
     if (now >= end_) {
       return;
     }
-    std::uint64_t count = std::min<std::uint64_t>(load_.pipeline, load_.most_requests - issued_);
+    std::uint64_t count = std::min<std::uint64_t>(load_.pipeline, load_.max_requests - issued_);
     if (load_.requests > 0) {
       count = std::min(count, load_.requests - issued_);
     }

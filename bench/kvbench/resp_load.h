@@ -21,7 +21,7 @@ struct RespLoad {
   unsigned burst = 1;          // open loop: so many commands are due together, on one connection
   std::uint64_t requests = 0;  // 0: as many as fit into `seconds`
   double seconds = 1;
-  std::uint64_t most_requests = UINT64_MAX;  // closed loop: the run ends early after so many
+  std::uint64_t max_requests = UINT64_MAX;  // closed loop: the run ends early after so many
   // Open loop: the report leaves out the replies of the first seconds, and those that come after
   // the last command was due.
   double warm_up_seconds = 0;

@@ -131,14 +131,14 @@ bool wait_for_end(pid_t process, SteadyClock::duration timeout, int* status = nu
 
 // The last lines of a log. The very last one may only be advice.
 std::string last_lines_of(const std::filesystem::path& log) {
-  constexpr std::size_t most = 3;
+  constexpr std::size_t max = 3;
   std::ifstream in(log);
   std::deque<std::string> last;
   for (std::string line; std::getline(in, line);) {
     if (!line.empty()) {
       last.push_back(line);
     }
-    if (last.size() > most) {
+    if (last.size() > max) {
       last.pop_front();
     }
   }

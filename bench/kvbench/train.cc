@@ -48,7 +48,7 @@ class Training {
   std::uint64_t send(const Server& server, const Workload& workload, unsigned pipeline) {
     RespLoad load{.pipeline = pipeline, .seconds = pipeline == 1 ? seconds_ / 3 : seconds_};
     if (workload.removes) {
-      load.most_requests = workload.preload_count / 2;
+      load.max_requests = workload.preload_count / 2;
     }
     const RespLoadReport sent = run_resp_load(server.port(), load, workload.commands(++seed_));
     check_answered(server, sent);

@@ -56,10 +56,10 @@ asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Dispatcher> dispatcher,
   co_return BatchReply(std::move(*reply));
 }
 
-asio::awaitable<Result<std::int64_t>> least_count_on(std::weak_ptr<Dispatcher> dispatcher,
-                                                     std::vector<Command> commands,
-                                                     CallOptions options) {
-  std::int64_t least = std::numeric_limits<std::int64_t>::max();
+asio::awaitable<Result<std::int64_t>> min_count_on(std::weak_ptr<Dispatcher> dispatcher,
+                                                   std::vector<Command> commands,
+                                                   CallOptions options) {
+  std::int64_t lowest = std::numeric_limits<std::int64_t>::max();
   for (Command& command : commands) {
     std::vector<Command> request;
     request.push_back(std::move(command));
@@ -69,9 +69,9 @@ asio::awaitable<Result<std::int64_t>> least_count_on(std::weak_ptr<Dispatcher> d
     if (!count) {
       co_return count;
     }
-    least = std::min(least, *count);
+    lowest = std::min(lowest, *count);
   }
-  co_return least;
+  co_return lowest;
 }
 
 asio::awaitable<Result<bool>> release_lease(std::shared_ptr<Lease> lease) {
@@ -135,8 +135,8 @@ asio::awaitable<Result<std::int64_t>> AsyncClient::publish(std::string channel, 
 
 asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
     std::size_t replicas, std::chrono::milliseconds timeout) {
-  return least_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
-                        replica_wait_call(*dispatcher_, timeout));
+  return min_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
+                      replica_wait_call(*dispatcher_, timeout));
 }
 
 asio::awaitable<Result<AsyncLock>> AsyncClient::lock(std::string key, LockOptions options) {

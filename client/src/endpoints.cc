@@ -35,7 +35,7 @@ Endpoints::Endpoints(const std::vector<std::string>& addresses) {
 
 void Endpoints::add(const std::string& address) {
   const auto is_known = [&](const Endpoint& one) { return one.status.address == address; };
-  if (all_.size() < most && std::ranges::none_of(all_, is_known)) {
+  if (all_.size() < max && std::ranges::none_of(all_, is_known)) {
     all_.push_back({.status = {.address = address}});
   }
 }
@@ -182,7 +182,7 @@ bool RetryBudget::take(Clock::time_point now) {
 
 void RetryBudget::charge(Clock::time_point now) {
   refill(now);
-  tokens_ = std::max(tokens_ - 1, -most_debt);
+  tokens_ = std::max(tokens_ - 1, -max_debt);
 }
 
 }  // namespace starling

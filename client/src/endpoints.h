@@ -23,7 +23,7 @@ class Endpoints {
   using Clock = std::chrono::steady_clock;
   using Duration = Clock::duration;
 
-  static constexpr std::size_t most = 256;
+  static constexpr std::size_t max = 256;
   static constexpr Duration first_pause = std::chrono::seconds(1);
   static constexpr Duration longest_pause = std::chrono::seconds(30);
   static constexpr int probes_after_slowness = 3;
@@ -32,7 +32,7 @@ class Endpoints {
 
   [[nodiscard]] std::size_t size() const { return all_.size(); }
   [[nodiscard]] const std::string& address(std::size_t i) const { return all_[i].status.address; }
-  // Ignores known addresses, and new ones beyond `most`.
+  // Ignores known addresses, and new ones beyond `max`.
   void add(const std::string& address);
 
   // A round tries every endpoint once.
@@ -85,7 +85,7 @@ class RetryBudget {
  public:
   using Clock = std::chrono::steady_clock;
 
-  void request() { tokens_ = tokens_ + share < most ? tokens_ + share : most; }
+  void request() { tokens_ = tokens_ + share < max ? tokens_ + share : max; }
   // Takes the token of a retry, if there is one.
   [[nodiscard]] bool take(Clock::time_point now);
   // Counts a retry that cannot wait. Later ones wait longer for it.
@@ -94,8 +94,8 @@ class RetryBudget {
  private:
   static constexpr double share = 0.2;
   static constexpr double per_second = 10;
-  static constexpr double most = 1'000;
-  static constexpr double most_debt = 10;
+  static constexpr double max = 1'000;
+  static constexpr double max_debt = 10;
 
   void refill(Clock::time_point now);
 

@@ -42,11 +42,11 @@ std::string random_digits(std::size_t count) {
 std::string derive_key(std::string_view text, std::string_view salt) {
   constexpr std::uint64_t cost = 1U << 14U;
   constexpr std::uint64_t block = 8;
-  constexpr std::uint64_t most_memory = 64U << 20U;
+  constexpr std::uint64_t max_memory = 64U << 20U;
   std::array<unsigned char, hash_bytes> key{};
   must_succeed(EVP_PBE_scrypt(text.data(), text.size(),
                               reinterpret_cast<const unsigned char*>(salt.data()), salt.size(),
-                              cost, block, 1, most_memory, key.data(), key.size()) == 1);
+                              cost, block, 1, max_memory, key.data(), key.size()) == 1);
   return digits_of(key);
 }
 

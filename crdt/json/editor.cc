@@ -351,7 +351,7 @@ std::int64_t size_of(Reader& reader, const Node& node) {
 
 // The walk must not read, so it only lists the cells that may be orphans. Those of a container
 // follow its head.
-std::vector<std::string> find_orphans(Cells& cells, std::string_view prefix, std::size_t most) {
+std::vector<std::string> find_orphans(Cells& cells, std::string_view prefix, std::size_t max) {
   Id alive = container_of(prefix);
   if (alive != 0 && cells.read(name_in(alive, Section::head)).empty()) {
     alive = 0;
@@ -367,7 +367,7 @@ std::vector<std::string> find_orphans(Cells& cells, std::string_view prefix, std
     } else if (section_of(name) == Section::sum) {
       sums.emplace_back(name);
     }
-    return orphans.size() < most;
+    return orphans.size() < max;
   });
   for (std::string& name : sums) {
     const SumOwner owner = owner_of_sum(name);

@@ -94,8 +94,8 @@ class Editor {
 [[nodiscard]] std::int64_t size_of(Reader& reader, const Node& node);
 
 // The orphans among the cells with this prefix: cells of a container that is gone, and increments
-// of a number that is gone. Stops after about `most` of them.
+// of a number that is gone. Stops after about `max` of them.
 [[nodiscard]] std::vector<std::string> find_orphans(Cells& cells, std::string_view prefix,
-                                                    std::size_t most);
+                                                    std::size_t max);
 
 }  // namespace starling::json

@@ -174,7 +174,7 @@ void TextWriter::element() {
   if (const std::size_t growth = text_.size() - charged_bytes_;
       charge_ && growth >= bytes_per_charge) {
     charged_bytes_ = text_.size();
-    most_bytes_ = charge_(growth) ? most_bytes_ : 0;
+    max_bytes_ = charge_(growth) ? max_bytes_ : 0;
   }
   if (!std::exchange(is_first_, false)) {
     text_ += ',';

@@ -72,9 +72,9 @@ using Charge = std::function<bool(std::size_t bytes)>;
 // Writes JSON text. Call `element` or `member` before each child of a container.
 class TextWriter {
  public:
-  // The text stops growing soon after `most_bytes`, or when `charge` refuses its growth.
-  explicit TextWriter(Format format = {}, std::size_t most_bytes = SIZE_MAX, Charge charge = {})
-      : format_(format), most_bytes_(most_bytes), charge_(std::move(charge)) {}
+  // The text stops growing soon after `max_bytes`, or when `charge` refuses its growth.
+  explicit TextWriter(Format format = {}, std::size_t max_bytes = SIZE_MAX, Charge charge = {})
+      : format_(format), max_bytes_(max_bytes), charge_(std::move(charge)) {}
 
   void scalar(std::string_view text) { text_ += text; }
   void open(Kind container);
@@ -82,7 +82,7 @@ class TextWriter {
   void member(std::string_view escaped_name);
   void close(Kind container);
 
-  [[nodiscard]] bool is_full() const { return text_.size() > most_bytes_; }
+  [[nodiscard]] bool is_full() const { return text_.size() > max_bytes_; }
   [[nodiscard]] std::size_t charged_bytes() const { return charged_bytes_; }
   [[nodiscard]] std::string take() { return std::move(text_); }
 
@@ -90,7 +90,7 @@ class TextWriter {
   void new_line();
 
   Format format_;
-  std::size_t most_bytes_;
+  std::size_t max_bytes_;
   Charge charge_;
   std::size_t charged_bytes_ = 0;
   std::string text_;

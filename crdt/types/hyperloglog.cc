@@ -352,13 +352,13 @@ namespace {
 constexpr std::string_view magic = "HYLL";
 constexpr std::size_t head_bytes = 16;
 constexpr std::size_t dense_bytes = HyperLogLog::register_count * rank_bits / 8;
-constexpr std::size_t most_run_bytes = 3000;  // hll-sparse-max-bytes
+constexpr std::size_t max_run_bytes = 3000;  // hll-sparse-max-bytes
 constexpr std::size_t highest_rank_of_run = 32;
 
 void put_run(std::string& out, std::uint8_t rank, std::size_t length) {
   while (length > 0) {
-    const std::size_t most = rank == 0 ? HyperLogLog::register_count : 4;
-    const std::size_t now = std::min(length, most);
+    const std::size_t max = rank == 0 ? HyperLogLog::register_count : 4;
+    const std::size_t now = std::min(length, max);
     if (rank != 0) {
       put_u8(out, static_cast<std::uint8_t>(0x80U | (rank - 1U) << 2U | (now - 1)));
     } else if (now <= 64) {
@@ -383,7 +383,7 @@ std::string HyperLogLog::redis_string() const {
     put_run(runs, *from, static_cast<std::size_t>(to - from));
     from = to;
   }
-  const bool dense = runs.size() > most_run_bytes || std::ranges::max(ranks) > highest_rank_of_run;
+  const bool dense = runs.size() > max_run_bytes || std::ranges::max(ranks) > highest_rank_of_run;
   std::string bytes(magic);
   put_u8(bytes, dense ? 0 : 1);
   bytes.resize(head_bytes, '\0');

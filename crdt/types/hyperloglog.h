@@ -18,7 +18,7 @@ namespace starling {
 //
 // There are two encodings in cells. A small value stays small, and a large one is not rewritten for
 // each new element (R4.3):
-//   root    {register u16, rank u8}*, at most `most_in_root` of them; or `spread`
+//   root    {register u16, rank u8}*, at most `max_in_root` of them; or `spread`
 //   chunk   256 consecutive registers: {register u8, rank u8}*, or 6 bits for each register
 // A read takes the maximum over all cells and siblings. Invalid bytes, which a peer may send, count
 // as nothing. All replicas have the same bytes, so all read the same value.
@@ -27,7 +27,7 @@ class HyperLogLog {
   static constexpr std::size_t register_count = 1U << 14U;
   static constexpr std::size_t chunk_registers = 256;
   static constexpr std::size_t chunk_count = register_count / chunk_registers;
-  static constexpr std::size_t most_in_root = 128;
+  static constexpr std::size_t max_in_root = 128;
   static constexpr std::string_view spread = "*";           // a root: see the chunks
   using Ranks = std::array<std::uint8_t, chunk_registers>;  // of one chunk
 

@@ -87,7 +87,7 @@ std::optional<std::string> list_position(std::string_view before, std::string_vi
                                          const Dot& dot) {
   const auto fits = [&](const std::string& position) {
     return (before.empty() || before < position) && (after.empty() || position < after) &&
-           position.size() <= most_list_steps * list_step_size;
+           position.size() <= max_list_steps * list_step_size;
   };
   const auto go_on = [&](std::string_view parent, std::string_view from,
                          ListEnd end) -> std::optional<std::string> {

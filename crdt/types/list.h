@@ -28,7 +28,7 @@ namespace starling {
 inline constexpr std::size_t list_step_size = 32;
 // Repeated insertions into the same gap make positions longer. Insertions beyond this limit are
 // refused.
-inline constexpr std::size_t most_list_steps = 64;
+inline constexpr std::size_t max_list_steps = 64;
 
 enum class ListEnd : std::uint8_t { left, right };
 

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::uint64_t greatest = std::numeric_limits<std::uint64_t>::max();
 constexpr unsigned tag_bits = 32;
-constexpr std::uint64_t most_rounds = std::uint64_t{1} << (63 - tag_bits);
+constexpr std::uint64_t max_rounds = std::uint64_t{1} << (63 - tag_bits);
 
 void put_id(std::string& out, const StreamId& id) {
   put_be(out, id.ms);
@@ -35,7 +35,7 @@ std::optional<std::uint64_t> next_seq(std::uint64_t seq, StreamTag tag) {
   }
   const std::uint64_t round =
       (seq >> tag_bits) + (static_cast<StreamTag>(seq) < tag ? std::uint64_t{0} : 1);
-  return round >= most_rounds ? std::nullopt : std::optional(round << tag_bits | tag);
+  return round >= max_rounds ? std::nullopt : std::optional(round << tag_bits | tag);
 }
 
 }  // namespace

@@ -82,9 +82,9 @@ class Reader {
     }
   }
 
-  void size(const std::string& flag, std::uint64_t& out, std::uint64_t least, std::uint64_t most) {
+  void size(const std::string& flag, std::uint64_t& out, std::uint64_t min, std::uint64_t max) {
     if (const auto text = find_value(flag)) {
-      if (const auto parsed = parse_size(*text, least, most)) {
+      if (const auto parsed = parse_size(*text, min, max)) {
         out = *parsed;
       } else {
         complain(flag, *text, parsed.error());
@@ -92,15 +92,14 @@ class Reader {
     }
   }
 
-  void number(const std::string& flag, std::uint64_t& out, std::uint64_t least,
-              std::uint64_t most) {
+  void number(const std::string& flag, std::uint64_t& out, std::uint64_t min, std::uint64_t max) {
     if (const auto text = find_value(flag)) {
       const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), out);
       if (text->empty() || error != std::errc() || end != text->data() + text->size() ||
-          out < least || out > most) {
+          out < min || out > max) {
         complain(flag, *text,
-                 "is not allowed; allowed: " + std::to_string(least) + " to " +
-                     std::to_string(most) + unit_of(flag));
+                 "is not allowed; allowed: " + std::to_string(min) + " to " + std::to_string(max) +
+                     unit_of(flag));
       }
     }
   }
@@ -124,10 +123,10 @@ class Reader {
     }
   }
 
-  void milliseconds(const std::string& flag, std::chrono::milliseconds& out, std::uint64_t least,
-                    std::uint64_t most) {
+  void milliseconds(const std::string& flag, std::chrono::milliseconds& out, std::uint64_t min,
+                    std::uint64_t max) {
     auto value = static_cast<std::uint64_t>(out.count());
-    number(flag, value, least, most);
+    number(flag, value, min, max);
     out = std::chrono::milliseconds(value);
   }
 
@@ -430,9 +429,9 @@ std::expected<GivenValues, Farewell> read_command_line(std::vector<std::string> 
 
 }  // namespace
 
-std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std::uint64_t least,
-                                                     std::uint64_t most) {
-  const std::string range = "allowed: " + size_text(least) + " to " + size_text(most);
+std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std::uint64_t min,
+                                                     std::uint64_t max) {
+  const std::string range = "allowed: " + size_text(min) + " to " + size_text(max);
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || error != std::errc()) {
@@ -452,8 +451,8 @@ std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std:
   if (unit == units.end()) {
     return std::unexpected("is not a size such as 64M; " + range);
   }
-  if (number > UINT64_MAX / unit->bytes || number * unit->bytes < least ||
-      number * unit->bytes > most) {
+  if (number > UINT64_MAX / unit->bytes || number * unit->bytes < min ||
+      number * unit->bytes > max) {
     return std::unexpected("is out of range; " + range);
   }
   return number * unit->bytes;

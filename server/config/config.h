@@ -124,8 +124,8 @@ using CheckFiles = std::optional<std::string> (*)(const Config&);
 
 // "64M", "64m", "64MiB", "64MB" and "67108864" are the same. The error gives the allowed range.
 [[nodiscard]] std::expected<std::uint64_t, std::string> parse_size(std::string_view text,
-                                                                   std::uint64_t least,
-                                                                   std::uint64_t most);
+                                                                   std::uint64_t min,
+                                                                   std::uint64_t max);
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
 
 }  // namespace starling

@@ -17,7 +17,7 @@
 namespace starling {
 
 std::expected<std::string, std::string> read_text_file(const std::string& path,
-                                                       std::size_t most_mib) {
+                                                       std::size_t max_mib) {
   const auto failed = [] {
     return std::unexpected("cannot be read: " + std::generic_category().message(errno));
   };
@@ -30,8 +30,8 @@ std::expected<std::string, std::string> read_text_file(const std::string& path,
   std::array<char, 4096> part{};
   while (const std::size_t size = std::fread(part.data(), 1, part.size(), file.get())) {
     text.append(part.data(), size);
-    if (text.size() > most_mib << 20) {
-      return std::unexpected("has more than " + std::to_string(most_mib) +
+    if (text.size() > max_mib << 20) {
+      return std::unexpected("has more than " + std::to_string(max_mib) +
                              " MiB; is it the right file?");
     }
   }

@@ -12,7 +12,7 @@ namespace starling {
 
 // Returns the bytes as they are. The error follows the name of the file: "cannot be read: …".
 [[nodiscard]] std::expected<std::string, std::string> read_text_file(const std::string& path,
-                                                                     std::size_t most_mib = 1);
+                                                                     std::size_t max_mib = 1);
 
 // Replaces the file as a whole, or leaves it as it was. A link stays a link, and the file keeps its
 // owner if this process runs as root. Without `mode` it keeps its rights. The error follows

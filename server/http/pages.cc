@@ -557,7 +557,7 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
   text.gauge("process_resident_memory_bytes", "Resident memory.")
       .sample(facts.process.resident_bytes);
   text.gauge("process_open_fds", "Open file descriptors.").sample(facts.files.open);
-  text.gauge("process_max_fds", "Limit of open file descriptors.").sample(facts.files.most);
+  text.gauge("process_max_fds", "Limit of open file descriptors.").sample(facts.files.max);
   text.gauge("process_start_time_seconds", "Start time since the Unix epoch.")
       .sample(facts.start_unix_seconds);
   return {.content_type = "text/plain; version=0.0.4; charset=utf-8", .body = text.take()};

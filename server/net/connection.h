@@ -63,8 +63,8 @@ class Connection {
   // Writes and flushes. `bytes` is empty afterwards. It may keep its memory for the next bytes, and
   // the caller decides for how long.
   virtual void send(std::string& bytes) {
-    constexpr std::size_t most_copied = 64 << 10;
-    if (bytes.size() > most_copied) {
+    constexpr std::size_t max_copied = 64 << 10;
+    if (bytes.size() > max_copied) {
       hand_over(bytes);
     } else {
       write(bytes);

@@ -22,8 +22,8 @@ using asio::ip::tcp;
 
 // Limits of the bytes that were received and that the core has not processed, for one connection
 // and for all. Above a limit the thread stops reading the socket.
-constexpr std::size_t most_unread = 64 << 10;
-constexpr std::size_t most_unread_of_all = 32 << 20;
+constexpr std::size_t max_unread = 64 << 10;
+constexpr std::size_t max_unread_of_all = 32 << 20;
 
 // A queue of messages from one thread to the other. Only a message into an empty queue wakes the
 // reader, so all messages of one loop turn cost one system call.
@@ -119,7 +119,7 @@ class FarEnd final : public ConnectionHandler {
   void received(std::string_view bytes) override {
     const std::size_t of_all = unread_of_all_ += bytes.size();
     const std::size_t unread = shared_->unread += bytes.size();
-    if (unread > most_unread || of_all > most_unread_of_all) {
+    if (unread > max_unread || of_all > max_unread_of_all) {
       shared_->stalled = true;  // set it before `put`: the core checks it when it takes the bytes
       socket_->pause_reading();
     }
@@ -264,7 +264,7 @@ class NearEnd final : public Connection {
     }
     unread_of_all_ -= event.bytes.size();
     const std::size_t unread = shared_->unread -= event.bytes.size();
-    if (unread <= most_unread / 2 && shared_->stalled) {
+    if (unread <= max_unread / 2 && shared_->stalled) {
       send_request(IoRequest::Kind::go_on);
     }
     if (!finishing_) {

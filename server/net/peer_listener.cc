@@ -135,7 +135,7 @@ class PeerListener::Session final : public ConnectionHandler {
   PeerListener& listener_;
   replica::ConnectionId id_;
   std::unique_ptr<Connection> connection_;
-  wire::FrameReader reader_{wire::max_peer_hello_body, /*most_reserved=*/8u << 20};
+  wire::FrameReader reader_{wire::max_peer_hello_body, /*max_reserved=*/8u << 20};
   State state_ = State::greeting;
   std::uint64_t since_us_;
   bool begins_as_tls_ = false;

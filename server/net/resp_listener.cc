@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t tick_bytes = 1u << 20;  // reply bytes of a tick; the last reply may exceed it
 
 // A client with more unsent reply bytes has to wait with its commands.
-std::size_t most_unread(std::size_t unsent, std::size_t max_reply_bytes) {
+std::size_t max_unread(std::size_t unsent, std::size_t max_reply_bytes) {
   return unsent - std::min(unsent, max_reply_bytes + tick_bytes);
 }
 
@@ -69,7 +69,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   void serve() override {
     session_.serve_input(ready_since_us_);
-    if (session_.is_blocked() && session_.input().size() >= most_ahead()) {
+    if (session_.is_blocked() && session_.input().size() >= max_ahead()) {
       connection_->pause_reading();  // further commands wait in the socket
       hold_back();
     }
@@ -131,8 +131,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     if (connection_->is_reset()) {
       session_.lose_replies();
     }
-    constexpr std::size_t most_of_stranger = 16 << 10;
-    if (session_.auth().needs_login() && connection_->unsent() > most_of_stranger) {
+    constexpr std::size_t max_before_login = 16 << 10;
+    if (session_.auth().needs_login() && connection_->unsent() > max_before_login) {
       cut_off(Rejection::slow_reader, "it has to log in, and does not read");
       return;
     }
@@ -146,7 +146,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
       note_offence();
       leave();
     }
-    if (!session_.is_blocked() || session_.input().size() < most_ahead()) {
+    if (!session_.is_blocked() || session_.input().size() < max_ahead()) {
       connection_->resume_reading();
     }
     listener_.account(*this);
@@ -231,7 +231,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // such as BLPOP the next one is then already here. So clients that wait for an element are served
   // in the order of their requests, not in the order in which we read the sockets. And strong
   // commands that have gathered go to the leader together.
-  [[nodiscard]] std::size_t most_ahead() const {
+  [[nodiscard]] std::size_t max_ahead() const {
     constexpr std::size_t of_waiting = 64 << 10;
     return session_.blocked().has_backpressure() ? listener_.limits_.unsent
            : session_.blocked().is_open_ended() || !session_.blocked().shows_as_blocked()
@@ -244,8 +244,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // room.
   void hold_back() {
     const std::size_t limit = listener_.limits_.unsent;
-    const std::size_t most = session_.input().size() >= limit ? 2 * limit : listener_.most_unread_;
-    const auto has_much = [&] { return connection_->unsent() > most; };
+    const std::size_t max = session_.input().size() >= limit ? 2 * limit : listener_.max_unread_;
+    const auto has_much = [&] { return connection_->unsent() > max; };
     if (has_much()) {
       took_us_ = session_.blocked().has_backpressure() ? took_us_ : now();
       connection_->call_when_sent();
@@ -331,7 +331,7 @@ RespListener::RespListener(resp::Backend& backend, const resp::Options& options,
     : backend_(backend),
       server_(backend, options),
       limits_(limits),
-      most_unread_(most_unread(limits.unsent, options.max_reply_bytes)),
+      max_unread_(max_unread(limits.unsent, options.max_reply_bytes)),
       counters_(counters),
       rejections_(rejections) {}
 
@@ -341,7 +341,7 @@ void RespListener::change_limits(std::size_t clients, std::size_t unsent) {
   limits_.clients = clients;
   limits_.unsent = unsent;
   server_.change_limits(clients, resp::Options::max_reply_of(unsent));
-  most_unread_ = most_unread(unsent, server_.options().max_reply_bytes);
+  max_unread_ = max_unread(unsent, server_.options().max_reply_bytes);
 }
 
 void RespListener::accept(std::unique_ptr<Connection> connection,

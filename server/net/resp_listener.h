@@ -75,7 +75,7 @@ class RespListener {
   resp::Backend& backend_;
   resp::Server server_;
   Limits limits_;
-  std::size_t most_unread_;  // a client with more unsent reply bytes has to wait with its commands
+  std::size_t max_unread_;  // a client with more unsent reply bytes has to wait with its commands
   ShellCounters& counters_;
   Rejections& rejections_;
   std::unordered_map<std::uint64_t, std::unique_ptr<RespConnection>> connections_;

@@ -13,10 +13,10 @@ namespace {
 
 using tls::Channel;
 
-constexpr std::size_t most_encrypted = 256 << 10;  // bytes that wait encrypted for the socket
-constexpr std::size_t idle_plain = 64 << 10;       // a larger output buffer is freed once empty
+constexpr std::size_t max_encrypted = 256 << 10;  // bytes that wait encrypted for the socket
+constexpr std::size_t idle_plain = 64 << 10;      // a larger output buffer is freed once empty
 // Bytes that TLS itself may answer while the other end reads nothing, such as new keys.
-constexpr std::size_t most_answers = 64 << 10;
+constexpr std::size_t max_answers = 64 << 10;
 // A client's first message has a few hundred bytes, or two thousand with post-quantum keys. OpenSSL
 // would reserve memory for 128 KiB.
 constexpr std::size_t hello_head = 9;  // the headers of the record and of the message
@@ -294,7 +294,7 @@ class TlsStream final : public ConnectionHandler,
       if (!paused_) {
         tell_end();
       }
-    } else if (answers_ > most_answers) {
+    } else if (answers_ > max_answers) {
       refuse("makes TLS answer and does not read the answers", {});
     }
   }
@@ -317,9 +317,8 @@ class TlsStream final : public ConnectionHandler,
   // Returns the number of these bytes.
   std::size_t encrypt_front(std::string_view bytes) {
     std::size_t taken = 0;
-    while (state_ == State::open && taken < bytes.size() &&
-           connection_->unsent() < most_encrypted) {
-      const std::string_view part = bytes.substr(taken, most_encrypted);
+    while (state_ == State::open && taken < bytes.size() && connection_->unsent() < max_encrypted) {
+      const std::string_view part = bytes.substr(taken, max_encrypted);
       channel_->write(part);
       taken += part.size();
       send_output();

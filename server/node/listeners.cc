@@ -18,9 +18,9 @@ net::ClientListener::Limits native_limits(const NodeResources& node) {
   clients.unsent = config.output_limit_bytes;
   // The largest request must fit, or its sender would be disconnected without an error. The buffer
   // doubles as it grows, so it may take twice the size of the request.
-  constexpr std::uint64_t least_held = 160u << 20;
-  static_assert(2 * resp::RequestParser::Limits{}.request < least_held);
-  clients.held = std::clamp<std::uint64_t>(config.memory_bytes / 4, least_held, 1u << 30);
+  constexpr std::uint64_t min_held = 160u << 20;
+  static_assert(2 * resp::RequestParser::Limits{}.request < min_held);
+  clients.held = std::clamp<std::uint64_t>(config.memory_bytes / 4, min_held, 1u << 30);
   clients.hello_us = static_cast<std::uint64_t>(config.hello_timeout.count()) * 1000;
   return clients;
 }

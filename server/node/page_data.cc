@@ -91,12 +91,12 @@ http::CoreAnswer find_keys(resp::Backend& backend, const resp::User& user,
 }
 
 std::string slow_log_json(const resp::SlowLog& log) {
-  constexpr std::size_t most_entries = 128;
+  constexpr std::size_t max_entries = 128;
   JsonWriter json;
   json.begin_object();
   json.key("threshold_us").value(log.threshold_us);
   json.key("entries").begin_array();
-  for (std::size_t i = 0; i < std::min(log.entries().size(), most_entries); ++i) {
+  for (std::size_t i = 0; i < std::min(log.entries().size(), max_entries); ++i) {
     const resp::SlowLog::Entry& entry = log.entries()[i];
     json.begin_object();
     json.key("id").value(entry.id);

@@ -14,8 +14,8 @@ namespace {
 
 // The part of --memory for the memtable. The rest is for the store's block cache.
 std::uint64_t table_memory(std::uint64_t memory, std::uint64_t caches) {
-  constexpr std::uint64_t least = 16u << 20;
-  return memory > caches + least ? memory - caches : least;
+  constexpr std::uint64_t min = 16u << 20;
+  return memory > caches + min ? memory - caches : min;
 }
 
 }  // namespace

@@ -326,15 +326,15 @@ std::optional<RaftWrite> RaftEngine::take_write() {
 }
 
 void RaftEngine::send(const raft_message& message) {
-  const auto say = [&](std::uint64_t term, auto body) {
+  const auto send_body = [&](std::uint64_t term, auto body) {
     messages_.push_back({message.server_id, {state_.instance(), term, std::move(body)}});
   };
   switch (message.type) {
     case RAFT_REQUEST_VOTE: {
       const raft_request_vote& request = message.request_vote;
-      say(request.term, VoteRequest{{request.last_log_index, request.last_log_term},
-                                    request.pre_vote,
-                                    request.disrupt_leader});
+      send_body(request.term, VoteRequest{{request.last_log_index, request.last_log_term},
+                                          request.pre_vote,
+                                          request.disrupt_leader});
       break;
     }
     case RAFT_REQUEST_VOTE_RESULT: {
@@ -342,34 +342,34 @@ void RaftEngine::send(const raft_message& message) {
       // log and the older term would never learn the newer one, and nobody could win.
       const raft_request_vote_result& reply = message.request_vote_result;
       const bool keeps_term = reply.vote_granted || mutant("raft_hides_term");
-      say(std::max<std::uint64_t>(reply.term, keeps_term ? 0 : state_.term()),
-          VoteReply{reply.vote_granted, reply.pre_vote});
+      send_body(std::max<std::uint64_t>(reply.term, keeps_term ? 0 : state_.term()),
+                VoteReply{reply.vote_granted, reply.pre_vote});
       break;
     }
     case RAFT_APPEND_ENTRIES: {
       const raft_append_entries& append = message.append_entries;
       LogPoint previous{append.prev_log_index, append.prev_log_term};
       if (append.n_entries == 0) {
-        say(append.term, Append{previous, append.leader_commit});
+        send_body(append.term, Append{previous, append.leader_commit});
       }
       for (unsigned sent = 0; sent < append.n_entries; ++sent) {
         const RaftEntry& entry = state_.at(previous.index + 1);
-        say(append.term, Append{previous, append.leader_commit, entry});
+        send_body(append.term, Append{previous, append.leader_commit, entry});
         previous = {previous.index + 1, entry.term};
       }
       break;
     }
     case RAFT_APPEND_ENTRIES_RESULT: {
       const raft_append_entries_result& reply = message.append_entries_result;
-      say(reply.term, AppendReply{reply.rejected, reply.last_log_index});
+      send_body(reply.term, AppendReply{reply.rejected, reply.last_log_index});
       break;
     }
     case RAFT_INSTALL_SNAPSHOT:
-      say(message.install_snapshot.term, state_.snapshot());
+      send_body(message.install_snapshot.term, state_.snapshot());
       break;
     case RAFT_TIMEOUT_NOW: {
       const raft_timeout_now& request = message.timeout_now;
-      say(request.term, Handover{{request.last_log_index, request.last_log_term}});
+      send_body(request.term, Handover{{request.last_log_index, request.last_log_term}});
       break;
     }
   }

@@ -72,11 +72,11 @@ std::vector<Problem> wrong_clocks(const std::vector<PeerView>& peers) {
     return std::to_string(std::abs(skew_ms) / 1000) + " s " +
            (skew_ms > 0 ? "ahead of " : "behind ");
   };
-  const auto [least, greatest] =
+  const auto [lowest, greatest] =
       std::ranges::minmax_element(skews, {}, &std::pair<std::string, std::int64_t>::second);
-  if (skews.size() > 1 && std::abs(least->second) > much_ms &&
-      greatest->second - least->second <= much_ms) {
-    return {{Problem::Code::clock_skew, "the clock of this node is " + shown(-least->second) +
+  if (skews.size() > 1 && std::abs(lowest->second) > much_ms &&
+      greatest->second - lowest->second <= much_ms) {
+    return {{Problem::Code::clock_skew, "the clock of this node is " + shown(-lowest->second) +
                                             "those of all other members: correct it (NTP)"}};
   }
   std::vector<Problem> found;

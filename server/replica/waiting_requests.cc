@@ -29,7 +29,7 @@ std::size_t bytes_waiting(const ClientRequest& waiting) {
 bool WaitingRequests::add(ClientRequest& request, std::uint64_t until_us) {
   const std::size_t bytes = bytes_waiting(request);
   const bool too_much = !waiting_.empty() && bytes_ + bytes > max_bytes_;
-  if (waiting_.size() >= most_ || (too_much && !mutant("waiting_unbounded"))) {
+  if (waiting_.size() >= max_waiting || (too_much && !mutant("waiting_unbounded"))) {
     return false;
   }
   bytes_ += bytes;

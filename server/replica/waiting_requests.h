@@ -37,7 +37,7 @@ class WaitingRequests {
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
-  static constexpr std::size_t most_ = 10'000;
+  static constexpr std::size_t max_waiting = 10'000;
 
   std::size_t max_bytes_;
   std::deque<Waiting> waiting_;

@@ -52,7 +52,7 @@ struct ClusterShard {
 
 // The ready members, and this node. The first one is the nearest
 // to the client: it shares the most leading parts of its address with the client. Of equally near
-// nodes the one with the least name comes first. So connected nodes give a client the same master.
+// nodes the one with the lowest name comes first. So connected nodes give a client the same master.
 // Nodes that share an address, as behind a proxy, are named once. Never empty.
 [[nodiscard]] std::vector<ClusterNode> cluster_nodes(Server& server, const Session& session);
 // The same for one shard. If none of its members is ready, one that is not: many clients refuse to

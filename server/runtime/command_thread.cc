@@ -49,14 +49,14 @@ void CommandThread::run() {
 // between two calls may be one cell or a whole page of keys. So the less time passed between two
 // clock reads, the more calls are skipped before the next one.
 bool CommandThread::should_yield() {
-  constexpr unsigned most_asked = 8;
+  constexpr unsigned max_asked = 8;
   constexpr unsigned looks_per_turn = 16;
   if (++asked_ < asked_per_look_) {
     return false;
   }
   const std::uint64_t now_us = clock_().monotonic_us;
   const bool often = (now_us - std::exchange(looked_us_, now_us)) * looks_per_turn < pace_.turn_us;
-  asked_per_look_ = often ? std::min(2 * asked_per_look_, most_asked) : 1;
+  asked_per_look_ = often ? std::min(2 * asked_per_look_, max_asked) : 1;
   asked_ = 0;
   return unwanted_ || now_us - turn_began_us_ >= pace_.turn_us;
 }

@@ -41,7 +41,7 @@ struct Fetch {
 
 void Fetcher::fetch(std::vector<std::string> prefixes, Task done) {
   const auto fetch = std::make_shared<Fetch>(std::move(prefixes), std::move(done));
-  const std::size_t readers = std::min(fetch->prefixes.size(), most_threads);
+  const std::size_t readers = std::min(fetch->prefixes.size(), max_threads);
   fetch->readers = readers;
   for (std::size_t i = 0; i < readers; ++i) {
     threads_.run([this, fetch] {

@@ -29,11 +29,11 @@ class Fetcher {
   [[nodiscard]] Worker& threads() { return threads_; }
 
  private:
-  static constexpr std::size_t most_threads = 4;  // parallel disk reads
+  static constexpr std::size_t max_threads = 4;  // parallel disk reads
 
   const OpenRows open_rows_;
   Loop& loop_;
-  Worker threads_{"fetch", Worker::Rank::equal, most_threads};
+  Worker threads_{"fetch", Worker::Rank::equal, max_threads};
 };
 
 }  // namespace starling

@@ -30,13 +30,13 @@ std::optional<std::uint64_t> number_in(const fs::path& file) {
 }
 
 // The smallest limit of `group` and its parents, up to the root of the controller.
-std::uint64_t least_limit(const fs::path& controller, std::string_view group, const char* file) {
-  std::uint64_t least = UINT64_MAX;
+std::uint64_t min_limit(const fs::path& controller, std::string_view group, const char* file) {
+  std::uint64_t lowest = UINT64_MAX;
   fs::path at = controller;
   const fs::path relative = fs::path(group).relative_path();
   const auto look = [&] {
     if (const auto limit = number_in(at / file)) {
-      least = std::min(least, *limit);
+      lowest = std::min(lowest, *limit);
     }
   };
   look();
@@ -44,12 +44,12 @@ std::uint64_t least_limit(const fs::path& controller, std::string_view group, co
     at /= part;
     look();
   }
-  return least;
+  return lowest;
 }
 
 std::uint64_t cgroup_limit(const fs::path& root) {
   const fs::path mount = root / "sys/fs/cgroup";
-  std::uint64_t least = UINT64_MAX;
+  std::uint64_t lowest = UINT64_MAX;
   std::ifstream groups(root / "proc/self/cgroup");
   for (std::string line; std::getline(groups, line);) {  // a line is hierarchy:controllers:path
     const auto first = line.find(':');
@@ -60,13 +60,13 @@ std::uint64_t cgroup_limit(const fs::path& root) {
     const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
     const std::string_view group = std::string_view(line).substr(second + 1);
     if (controllers == ",,") {
-      least = std::min(least, least_limit(mount, group, "memory.max"));
-      least = std::min(least, least_limit(mount / "unified", group, "memory.max"));
+      lowest = std::min(lowest, min_limit(mount, group, "memory.max"));
+      lowest = std::min(lowest, min_limit(mount / "unified", group, "memory.max"));
     } else if (controllers.contains(",memory,")) {
-      least = std::min(least, least_limit(mount / "memory", group, "memory.limit_in_bytes"));
+      lowest = std::min(lowest, min_limit(mount / "memory", group, "memory.limit_in_bytes"));
     }
   }
-  return least;
+  return lowest;
 }
 
 std::uint64_t machine_memory(const fs::path& root) {
@@ -168,7 +168,7 @@ FileUsage file_usage() {
   }
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-    usage.most = limit.rlim_cur;
+    usage.max = limit.rlim_cur;
   }
   return usage;
 }

@@ -37,7 +37,7 @@ struct ProcessUsage {
 
 struct FileUsage {
   std::uint64_t open = 0;  // descriptors
-  std::uint64_t most = 0;
+  std::uint64_t max = 0;
 };
 // Takes a microsecond for each descriptor, so the main thread must not call it.
 [[nodiscard]] FileUsage file_usage();

@@ -101,9 +101,9 @@ void Running::check_soon(Heap& heap) {
 }
 
 int steps_until_check(const Heap& heap) {
-  constexpr std::size_t most = 1000;
+  constexpr std::size_t max = 1000;
   constexpr std::size_t little = 4U << 20U;
-  return static_cast<int>(std::max<std::size_t>(most * little / std::max(heap.used(), little), 1));
+  return static_cast<int>(std::max<std::size_t>(max * little / std::max(heap.used(), little), 1));
 }
 
 void check_time(lua_State* lua) {

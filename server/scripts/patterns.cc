@@ -495,7 +495,7 @@ int string_gsub(lua_State* lua) {
   const std::string_view text = string_argument(lua, 1);
   const char* pattern = luaL_checkstring(lua, 2);
   const int type = lua_type(lua, 3);
-  const int most = luaL_optint(lua, 4, static_cast<int>(text.size()) + 1);
+  const int max = luaL_optint(lua, 4, static_cast<int>(text.size()) + 1);
   luaL_argcheck(
       lua,
       type == LUA_TNUMBER || type == LUA_TSTRING || type == LUA_TFUNCTION || type == LUA_TTABLE, 3,
@@ -507,7 +507,7 @@ int string_gsub(lua_State* lua) {
   Matcher matcher(lua, text);
   const char* at = matcher.begin();
   int count = 0;
-  while (count < most) {
+  while (count < max) {
     const char* const end = matcher.match_at(at, pattern);
     if (end != nullptr) {
       ++count;

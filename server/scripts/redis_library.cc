@@ -225,8 +225,8 @@ int answer_nothing(lua_State* /*lua*/) { return 0; }
 lua_Number next_random(lua_State* lua) {
   std::uint64_t& state = running(lua).random;
   state = (state * 0x5deece66dULL + 0xb) & 0xffffffffffffULL;
-  constexpr std::uint64_t most = 0x7fffffff;
-  return static_cast<lua_Number>((state >> 17U) % most) / static_cast<lua_Number>(most);
+  constexpr std::uint64_t max = 0x7fffffff;
+  return static_cast<lua_Number>((state >> 17U) % max) / static_cast<lua_Number>(max);
 }
 
 int random_number(lua_State* lua) {
@@ -237,16 +237,16 @@ int random_number(lua_State* lua) {
       lua_pushnumber(lua, part);
       return 1;
     case 1: {
-      const int most = luaL_checkint(lua, 1);
-      luaL_argcheck(lua, 1 <= most, 1, "interval is empty");
-      lua_pushnumber(lua, std::floor(part * most) + 1);
+      const int max = luaL_checkint(lua, 1);
+      luaL_argcheck(lua, 1 <= max, 1, "interval is empty");
+      lua_pushnumber(lua, std::floor(part * max) + 1);
       return 1;
     }
     case 2: {
-      const int least = luaL_checkint(lua, 1);
-      const int most = luaL_checkint(lua, 2);
-      luaL_argcheck(lua, least <= most, 2, "interval is empty");
-      lua_pushnumber(lua, std::floor(part * (lua_Number{1} + most - least)) + least);
+      const int min = luaL_checkint(lua, 1);
+      const int max = luaL_checkint(lua, 2);
+      luaL_argcheck(lua, min <= max, 2, "interval is empty");
+      lua_pushnumber(lua, std::floor(part * (lua_Number{1} + max - min)) + min);
       return 1;
     }
     default:

@@ -198,9 +198,9 @@ class LuaToReply {
   // Counts the parts of an aggregate before it is written. A table that contains itself twice would
   // make a reply without end, so a reply with more than four million parts is too large.
   bool has_room(std::size_t parts) {
-    constexpr std::size_t most_parts = 1U << 22U;
+    constexpr std::size_t max_parts = 1U << 22U;
     parts_ += parts;
-    if (parts_ > most_parts && !reply_.overflowed()) {
+    if (parts_ > max_parts && !reply_.overflowed()) {
       reply_.limit(0);
       reply_.bulk("x");  // is left out, and marks the reply as too large
     }

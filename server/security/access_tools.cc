@@ -9,8 +9,8 @@
 namespace starling {
 
 std::expected<std::string, std::string> read_users_file(const std::string& path) {
-  constexpr std::size_t most_mib = 256;
-  auto text = read_text_file(path, most_mib);
+  constexpr std::size_t max_mib = 256;
+  auto text = read_text_file(path, max_mib);
   if (!text) {
     return std::unexpected("the file " + text.error());
   }

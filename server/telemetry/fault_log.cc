@@ -35,7 +35,7 @@ FaultLog::Changes FaultLog::note(const std::vector<replica::Problem>& problems,
       changes.ended.push_back(fault.problem);
     }
   }
-  while (faults_.size() > most) {
+  while (faults_.size() > max) {
     faults_.pop_back();
   }
   return changes;

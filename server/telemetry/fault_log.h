@@ -19,7 +19,7 @@ struct Fault {
 
 class FaultLog {
  public:
-  static constexpr std::size_t most = 100;
+  static constexpr std::size_t max = 100;
 
   struct Changes {
     std::vector<replica::Problem> begun;

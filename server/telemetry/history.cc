@@ -7,7 +7,7 @@
 namespace starling {
 
 void History::add(const Sample& sample) {
-  const bool is_full = samples_->size() == most_samples;
+  const bool is_full = samples_->size() == max_samples;
   Samples next;
   next.reserve(samples_->size() + 1);
   next.assign(samples_->begin() + (is_full ? 1 : 0), samples_->end());

@@ -14,7 +14,7 @@ namespace starling {
 class History {
  public:
   static constexpr unsigned step_seconds = 5;
-  static constexpr std::size_t most_samples = 3600 / step_seconds;
+  static constexpr std::size_t max_samples = 3600 / step_seconds;
   static constexpr double unknown = std::numeric_limits<double>::quiet_NaN();
 
   // Rates and percentiles are those of the step that ends at `monotonic_us`.

@@ -100,7 +100,7 @@ std::vector<Span> Exporter::next_batch() {
 void Exporter::deliver(std::span<const Span> batch) {
   constexpr int content_too_large = 413;
   const std::string body = to_otlp(resource_, batch);
-  if (body.size() > most_body_bytes_ && batch.size() > 1) {
+  if (body.size() > max_body_bytes_ && batch.size() > 1) {
     deliver(batch.first(batch.size() / 2));
     deliver(batch.subspan(batch.size() / 2));
     return;
@@ -109,7 +109,7 @@ void Exporter::deliver(std::span<const Span> batch) {
   for (auto time = limits_.first_pause;; time = std::min(2 * time, limits_.longest_pause)) {
     const auto answer = line_.send(body, limits_.timeout);
     if (answer && answer->status == content_too_large && batch.size() > 1) {
-      most_body_bytes_ = body.size() / 2;
+      max_body_bytes_ = body.size() / 2;
       deliver(batch);
       return;
     }

@@ -82,8 +82,8 @@ class Exporter {
   std::atomic<std::uint64_t> dropped_ = 0;
   std::atomic<bool> lacked_room_ = false;  // since the last answer
   // Only the thread uses these three.
-  std::size_t most_body_bytes_ = 1'000'000;  // below the default of nginx
-  bool fails_ = false;                       // the last request
+  std::size_t max_body_bytes_ = 1'000'000;  // below the default of nginx
+  bool fails_ = false;                      // the last request
   std::chrono::steady_clock::time_point next_note_{};
 
   std::mutex mutex_;

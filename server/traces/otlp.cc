@@ -17,7 +17,7 @@ namespace starling::traces {
 namespace {
 
 constexpr std::string_view member_key = "starling.member";
-constexpr std::size_t most_pairs = 64;  // of the baggage of one span
+constexpr std::size_t max_pairs = 64;  // of the baggage of one span
 
 // In nanoseconds, as a text.
 void put_time(std::string& out, std::uint64_t us) {
@@ -51,7 +51,7 @@ std::string decoded(std::string_view value) {
 // the first counts, because keys of attributes must differ.
 void add_baggage(JsonWriter& json, std::string_view baggage) {
   std::vector<std::string_view> keys{member_key};
-  while (!baggage.empty() && keys.size() <= most_pairs) {
+  while (!baggage.empty() && keys.size() <= max_pairs) {
     const std::size_t end = std::min(baggage.find(','), baggage.size());
     const std::string_view pair = baggage.substr(0, baggage.find_first_of(",;"));
     baggage.remove_prefix(std::min(end + 1, baggage.size()));

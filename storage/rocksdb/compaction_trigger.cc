@@ -38,8 +38,8 @@ void CompactionTrigger::after_open(rocksdb::DB& database) {
 
 void CompactionTrigger::before_checkpoint(rocksdb::DB& database) {
   const std::lock_guard lock(mutex_);
-  if (files_ < least() && !room_.is_short()) {
-    set(database, least());  // or the new file would begin a compaction, whatever it has
+  if (files_ < min() && !room_.is_short()) {
+    set(database, min());  // or the new file would begin a compaction, whatever it has
   }
 }
 
@@ -63,7 +63,7 @@ void CompactionTrigger::after_checkpoint(rocksdb::DB& database, std::uint64_t de
 
 void CompactionTrigger::after_load(rocksdb::DB& database) {
   const std::lock_guard lock(mutex_);
-  set(database, std::min(files_, least()));
+  set(database, std::min(files_, min()));
 }
 
 // While a compaction lacks room, deletes must still reach the state, because it waits for them.
@@ -77,7 +77,7 @@ std::uint64_t CompactionTrigger::max_files() const {
 void CompactionTrigger::choose(rocksdb::DB& database, bool deletes_go_on) {
   rocksdb::ColumnFamilyMetaData state;
   database.GetColumnFamilyMetaData(&state);
-  const int usual = can_wait(state) ? usual_trigger + more_level0_files : least();
+  const int usual = can_wait(state) ? usual_trigger + more_level0_files : min();
   set(database,
       room_.is_short() || has_many_tombstones(database, state, deletes_go_on) ? 1 : usual);
 }
@@ -97,7 +97,7 @@ bool CompactionTrigger::can_wait(const rocksdb::ColumnFamilyMetaData& state) {
 }
 
 // A delay stays well below the number of files at which checkpoints stall.
-int CompactionTrigger::least() const {
+int CompactionTrigger::min() const {
   return delays_.use_count() > 1 ? 2 * usual_trigger : usual_trigger;
 }
 

@@ -38,7 +38,7 @@ class CompactionTrigger {
  private:
   void choose(rocksdb::DB& database, bool deletes_go_on);
   void set(rocksdb::DB& database, int files);
-  [[nodiscard]] int least() const;
+  [[nodiscard]] int min() const;
   [[nodiscard]] bool can_wait(const rocksdb::ColumnFamilyMetaData& state);
 
   const CompactionRoom& room_;

@@ -137,20 +137,20 @@ LogBounds what_continues(const Evidence& found) {
 
 // A small disk gets small segments, because the log may have up to nine empty ones.
 std::uint64_t segment_bytes_for(const std::filesystem::path& directory) {
-  constexpr std::uint64_t least = 256 << 10;
+  constexpr std::uint64_t min = 256 << 10;
   constexpr std::uint64_t max_bytes = 8 << 20;
   std::error_code unknown;
   const auto disk = std::filesystem::space(directory, unknown);
-  return unknown ? least : std::bit_floor(std::clamp(disk.capacity / 2048, least, max_bytes));
+  return unknown ? min : std::bit_floor(std::clamp(disk.capacity / 2048, min, max_bytes));
 }
 
 // A shard must hold the filter of a whole state file (some MiB), because earlier versions wrote it
 // in one piece. Otherwise it is read from disk again for every key, which takes 150 us instead of 5
 // [measured with RocksDB's default of 64 shards].
 std::shared_ptr<rocksdb::Cache> new_block_cache(std::size_t bytes) {
-  constexpr std::size_t least_shard_bytes = 32 << 20;
+  constexpr std::size_t min_shard_bytes = 32 << 20;
   int shard_bits = 0;
-  while (shard_bits < 6 && (bytes >> (shard_bits + 1)) >= least_shard_bytes) {
+  while (shard_bits < 6 && (bytes >> (shard_bits + 1)) >= min_shard_bytes) {
     ++shard_bits;
   }
   return rocksdb::NewLRUCache(bytes, shard_bits);

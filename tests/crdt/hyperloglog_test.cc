@@ -43,7 +43,7 @@ HyperLogLog through_cells(const HyperLogLog& value) {
 TEST_CASE("a test of one register in a root or chunk agrees with the unpacked registers") {
   for (const std::size_t elements : {100U, 3000U, 50'000U}) {
     const HyperLogLog value = counted(0, elements);
-    const bool has_root = value.used() <= HyperLogLog::most_in_root;
+    const bool has_root = value.used() <= HyperLogLog::max_in_root;
     const auto covers = has_root ? HyperLogLog::root_covers : HyperLogLog::chunk_covers;
     for (std::size_t index = 0; index < 4 * HyperLogLog::chunk_registers; ++index) {
       const std::string bytes =
@@ -95,7 +95,7 @@ TEST_CASE("a value comes back from its cells and from Redis's form, small or lar
   check_property("registers, there and back", 300, [] {
     const HyperLogLog value = random_value();
     RC_ASSERT(through_cells(value) == value);
-    if (value.used() <= HyperLogLog::most_in_root) {
+    if (value.used() <= HyperLogLog::max_in_root) {
       HyperLogLog read;
       read.join_root(value.root());
       RC_ASSERT(read == value);

@@ -67,7 +67,7 @@ TEST_CASE("a place that is halved for ever ends in a refusal, not in positions w
     REQUIRE(*middle < right);
     (n % 2 == 0 ? left : right) = *middle;
   }
-  CHECK(n > most_list_steps);
+  CHECK(n > max_list_steps);
   CHECK(n < 1000);
 }
 

@@ -57,10 +57,10 @@ TEST_CASE_TEMPLATE("a copy or a move replaces a short or long text by any other"
 
 TEST_CASE("padding adds zero bytes and cuts nothing") {
   for (const std::size_t size : {0U, 3U, 15U, 16U, 40U}) {
-    for (const std::size_t least : {0U, 3U, 15U, 16U, 40U}) {
+    for (const std::size_t min : {0U, 3U, 15U, 16U, 40U}) {
       const std::string text(size, 'x');
-      const std::string zeros(least > size ? least - size : 0, '\0');
-      CHECK(Payload::with_padding(text, least) == Payload(text + zeros));
+      const std::string zeros(min > size ? min - size : 0, '\0');
+      CHECK(Payload::with_padding(text, min) == Payload(text + zeros));
     }
   }
 }

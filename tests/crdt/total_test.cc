@@ -13,7 +13,7 @@ namespace {
 
 constexpr double biggest = std::numeric_limits<double>::max();
 constexpr double infinity = std::numeric_limits<double>::infinity();
-constexpr Int128 most_units = static_cast<Int128>(~UInt128{0} >> 1);
+constexpr Int128 max_units = static_cast<Int128>(~UInt128{0} >> 1);
 
 std::string encoded(const Total& total) {
   std::string out;
@@ -42,14 +42,14 @@ TEST_CASE("integers stay exact beyond 64 bits and wrap where 128 bits end") {
     sum = sum + Total::of(std::numeric_limits<std::int64_t>::max());
   }
   CHECK((sum.units == static_cast<Int128>(1000) * std::numeric_limits<std::int64_t>::max()));
-  const Total edge{most_units, {}};
-  CHECK(((edge + Total::of(1)).units == -most_units - 1));
-  CHECK(((Total{-most_units - 1, {}} - Total::of(1)).units == most_units));
+  const Total edge{max_units, {}};
+  CHECK(((edge + Total::of(1)).units == -max_units - 1));
+  CHECK(((Total{-max_units - 1, {}} - Total::of(1)).units == max_units));
 }
 
 TEST_CASE("a sum outside 64 bits saturates") {
-  CHECK(saturate(most_units) == std::numeric_limits<std::int64_t>::max());
-  CHECK(saturate(-most_units) == std::numeric_limits<std::int64_t>::min());
+  CHECK(saturate(max_units) == std::numeric_limits<std::int64_t>::max());
+  CHECK(saturate(-max_units) == std::numeric_limits<std::int64_t>::min());
   CHECK(saturate(-5) == -5);
 }
 
@@ -95,7 +95,7 @@ TEST_CASE("any sum of finite doubles is finite, and a difference gives back what
 
 TEST_CASE("a total comes back, and equal totals have equal bytes") {
   for (const Total& total :
-       {Total{}, Total::of(-7), Total{most_units, {}}, Total{-most_units - 1, {}},
+       {Total{}, Total::of(-7), Total{max_units, {}}, Total{-max_units - 1, {}},
         Total::of_real(2.5), Total{3, {1e300, -1e280}}, Total{0, {0, 1e-300}}}) {
     const std::string bytes = encoded(total);
     ByteReader again(bytes);

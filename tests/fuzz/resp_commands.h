@@ -30,8 +30,8 @@ class Choices {
     return (high * 256 + byte()) % bound;
   }
   bool one_in(std::size_t n) { return below(n) == n - 1; }
-  std::string_view bytes(std::size_t most) {
-    const std::string_view bytes = rest_.substr(0, below(most + 1));
+  std::string_view bytes(std::size_t max) {
+    const std::string_view bytes = rest_.substr(0, below(max + 1));
     rest_.remove_prefix(bytes.size());
     return bytes;
   }

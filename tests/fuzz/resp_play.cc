@@ -34,9 +34,8 @@ const resp::Options small_limits = [] {
   options.databases = 4;
   return options;
 }();
-constexpr std::size_t most_held = 48u
-                                  << 20;  // one reply of SRANDMEMBER may have a million elements
-constexpr std::uint64_t most_in_tables = 16u << 20;
+constexpr std::size_t max_held = 48u << 20;  // one reply of SRANDMEMBER may have a million elements
+constexpr std::uint64_t max_in_tables = 16u << 20;
 
 std::string shown(std::string_view bytes) {
   std::string text;
@@ -357,11 +356,11 @@ void RespPlay::check_others(std::size_t client, const Words& words) {
 
 void RespPlay::check_bounds(const Words& words) {
   for (const auto& session : sessions_) {
-    promise(session->memory_bytes() <= most_held, "what a connection holds is bounded", words,
+    promise(session->memory_bytes() <= max_held, "what a connection holds is bounded", words,
             std::to_string(session->memory_bytes()));
   }
   const auto bytes = node_.replica().view(node_.time).table_bytes;
-  promise(bytes <= most_in_tables, "the tables are bounded", words, std::to_string(bytes));
+  promise(bytes <= max_in_tables, "the tables are bounded", words, std::to_string(bytes));
 }
 
 // ---------------------------------------------------------------- the audit

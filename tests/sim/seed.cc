@@ -52,8 +52,8 @@ NodeClock random_clock(Random& random, Coverage& coverage) {
   NodeClock clock;
   if (random.chance(0.5)) {
     coverage.hit("fault skewed clock");
-    constexpr std::int64_t most_ms = 20 * 60'000;
-    clock.skew_ms = static_cast<std::int64_t>(random.below(2 * most_ms)) - most_ms;
+    constexpr std::int64_t max_ms = 20 * 60'000;
+    clock.skew_ms = static_cast<std::int64_t>(random.below(2 * max_ms)) - max_ms;
     clock.rate = 1.0 + (static_cast<double>(random.below(200)) - 100.0) / 100'000.0;
   }
   return clock;

@@ -110,7 +110,7 @@ bool parse(int argc, char** argv, Arguments& arguments) {
   return true;
 }
 
-std::string say(const Violation& violation) {
+std::string describe_violation(const Violation& violation) {
   return "[" + violation.rule + "] " + violation.sentence;
 }
 
@@ -202,7 +202,7 @@ int play_scenarios(const Arguments& arguments) {
     const std::string name(scenario.name);
     if (result.violation) {
       ++failed;
-      std::printf("%-20s FAILS: %s\n", name.c_str(), say(*result.violation).c_str());
+      std::printf("%-20s FAILS: %s\n", name.c_str(), describe_violation(*result.violation).c_str());
     } else {
       std::printf("%-20s ok: %s\n", name.c_str(), std::string(scenario.sentence).c_str());
     }

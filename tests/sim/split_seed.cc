@@ -123,7 +123,7 @@ class SplitSeed {
       stay.pop_back();
     }
     cluster_.run_for(random_.between(2 * second, 12 * second));
-    const std::uint64_t most_faults = faults_ + random_.between(1, 8);
+    const std::uint64_t max_faults = faults_ + random_.between(1, 8);
     const std::uint64_t end_us = cluster_.now_us() + 300 * second;
     std::map<std::size_t, std::string_view> steps;
     for (bool is_planned = false; !cluster_.failed() && cluster_.now_us() < end_us &&
@@ -131,12 +131,12 @@ class SplitSeed {
       is_planned = is_planned || result_of(0, command) == wire::Result(wire::Ok{});
       for (const std::size_t node : members) {
         const std::string_view step = split_step(cluster_, node);
-        if (std::exchange(steps[node], step) != step && faults_ < most_faults &&
+        if (std::exchange(steps[node], step) != step && faults_ < max_faults &&
             random_.chance(0.3)) {
           cause_fault(random_.chance(0.5) ? node : members[random_.below(members.size())]);
         }
       }
-      cluster_.run_for(random_.between(ms, faults_ < most_faults ? 60 * ms : second));
+      cluster_.run_for(random_.between(ms, faults_ < max_faults ? 60 * ms : second));
     }
     const std::string why = unfinished_split(cluster_, members, epoch);
     expect(why.empty(), "liveness", "the split does not end: " + why);

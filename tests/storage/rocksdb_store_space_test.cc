@@ -172,12 +172,12 @@ TEST_CASE(
 
   // A new row causes another attempt, which has the disk to itself.
   checkpoint(*store, 0, large_rows(0, 1));
-  std::uint64_t least_free = disk.free_bytes();
+  std::uint64_t min_free = disk.free_bytes();
   for (int i = 0; i < 2000; ++i) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    least_free = std::min(least_free, disk.free_bytes());
+    min_free = std::min(min_free, disk.free_bytes());
   }
-  CHECK(least_free > *options.free_space_reserve_bytes * 3 / 4);
+  CHECK(min_free > *options.free_space_reserve_bytes * 3 / 4);
   REQUIRE(happens_within(std::chrono::seconds(30), stays_as_it_is));
   const std::uint64_t free = disk.free_bytes();
 

@@ -28,10 +28,10 @@ bool by_definition(std::string_view pattern, std::string_view text) {
          by_definition(pattern.substr(1), text.substr(1));
 }
 
-// All texts of up to `most` of these parts.
-std::vector<std::string> texts_of(const std::vector<std::string>& parts, int most) {
+// All texts of up to `max` of these parts.
+std::vector<std::string> texts_of(const std::vector<std::string>& parts, int max) {
   std::vector<std::string> texts{""};
-  for (std::size_t begin = 0; most > 0; --most) {
+  for (std::size_t begin = 0; max > 0; --max) {
     for (const std::size_t end = texts.size(); begin < end; ++begin) {
       for (const std::string& part : parts) {
         texts.push_back(texts[begin] + part);
@@ -121,9 +121,9 @@ TEST_CASE("two patterns overlap exactly if a search over all short texts finds o
 
 TEST_CASE("every short pattern of stars, marks and letters matches what the definition says") {
   std::mt19937 random(7);
-  const auto word = [&](std::string_view letters, std::size_t most) {
+  const auto word = [&](std::string_view letters, std::size_t max) {
     std::string text;
-    for (auto left = random() % (most + 1); left > 0; --left) {
+    for (auto left = random() % (max + 1); left > 0; --left) {
       text += letters[random() % letters.size()];
     }
     return text;

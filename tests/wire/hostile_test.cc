@@ -153,9 +153,9 @@ TEST_CASE("pointers that lead astray are refused") {
 }
 
 TEST_CASE("lists of nothing do not fill memory") {
-  constexpr std::uint64_t most = (1u << 29) - 1;
-  check_malformed(request_with(0, 0, list_pointer(0, void_, most)));
-  check_malformed(request_with(0, 0, list_pointer(0, composite, 0), {composite_tag(most, 0, 0)}));
+  constexpr std::uint64_t max = (1u << 29) - 1;
+  check_malformed(request_with(0, 0, list_pointer(0, void_, max)));
+  check_malformed(request_with(0, 0, list_pointer(0, composite, 0), {composite_tag(max, 0, 0)}));
   // As many as the traversal limit lets through, still more than there are words.
   const auto some = decode_client(request_with(0, 0, list_pointer(0, void_, 20)));
   REQUIRE_FALSE(some.has_value());

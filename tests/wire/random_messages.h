@@ -80,9 +80,9 @@ class RandomMessages {
   }
 
   template <typename Make>
-  auto list(std::uint64_t most, Make make) {
+  auto list(std::uint64_t max, Make make) {
     std::vector<decltype(make())> out;
-    for (std::uint64_t i = below(most + 1); i > 0; --i) {
+    for (std::uint64_t i = below(max + 1); i > 0; --i) {
       out.push_back(make());
     }
     return out;

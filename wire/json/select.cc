@@ -185,10 +185,10 @@ class Search {
     if (subject.kind != Kind::string || pattern.kind != Kind::string) {
       return false;
     }
-    constexpr std::size_t most_kept = 16;
+    constexpr std::size_t max_kept = 16;
     auto found = patterns_.find(pattern.text.view());
     if (found == patterns_.end()) {
-      if (patterns_.size() == most_kept) {
+      if (patterns_.size() == max_kept) {
         patterns_.clear();
       }
       found =

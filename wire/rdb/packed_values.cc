@@ -281,8 +281,8 @@ Items read_stream_node(std::string_view first_id, std::string_view listpack) {
 }
 
 std::optional<std::string> read_lzf(std::string_view packed, std::uint64_t size) {
-  constexpr std::uint64_t most_from_three = 264;
-  if (size > (packed.size() / 3 + 1) * most_from_three) {
+  constexpr std::uint64_t max_from_three = 264;
+  if (size > (packed.size() / 3 + 1) * max_from_three) {
     return std::nullopt;
   }
   Bytes in(packed);

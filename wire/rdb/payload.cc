@@ -80,7 +80,7 @@ std::expected<std::vector<std::string>, LibraryError> read_libraries(std::string
   const ReadBytes read = reader_of(payload.substr(0, payload.size() - footer_bytes));
   Input in(read);
   std::vector<std::string> libraries;
-  std::size_t room = most_library_bytes;
+  std::size_t room = max_library_bytes;
   while (in.good() && !in.at_end()) {
     if (in.byte() != library_opcode) {
       return std::unexpected(LibraryError::other_type);

@@ -24,7 +24,7 @@ namespace starling::rdb {
 
 enum class LibraryError : std::uint8_t { damaged, other_type, too_large };
 // Compressed code can be a hundred times as long as its payload. An entry would not hold more.
-inline constexpr std::size_t most_library_bytes = 64U << 20U;
+inline constexpr std::size_t max_library_bytes = 64U << 20U;
 
 // Returns the code of each function library in a payload of FUNCTION DUMP. All versions of Redis
 // and Valkey have the same form, and a new one would have a new opcode, so the version is not read.

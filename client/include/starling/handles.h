@@ -311,9 +311,9 @@ class SortedSetHandle : public BasicHandle<Face, SortedSetHandle> {
         "WITHSCORES");
   }
   // The members whose scores are between both, which are included.
-  auto range_by_score(double least, double most) const {
+  auto range_by_score(double min, double max) const {
     return this->template redis_read<std::vector<ScoredMember>>(
-        "ZRANGE", this->key(), score_text(least), score_text(most), "BYSCORE", "WITHSCORES");
+        "ZRANGE", this->key(), score_text(min), score_text(max), "BYSCORE", "WITHSCORES");
   }
   auto size() const { return this->template redis_read<std::int64_t>("ZCARD", this->key()); }
 };

@@ -161,8 +161,8 @@ void RecordLoader::send() {
     const Part& last = under_way_.back().request.parts.back();
     return last.db == request.parts.front().db && last.key == request.parts.front().key;
   };
-  const std::size_t most = !under_way_.empty() && is_same_key() ? 0 : requests_under_way - 1;
-  while (!failure_ && under_way_.size() > most) {
+  const std::size_t max = !under_way_.empty() && is_same_key() ? 0 : requests_under_way - 1;
+  while (!failure_ && under_way_.size() > max) {
     settle();
   }
   if (failure_) {

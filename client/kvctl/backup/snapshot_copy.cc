@@ -234,9 +234,9 @@ KnownBlocks::KnownBlocks(const BackupFile* earlier, std::uint64_t from) {
 }
 
 std::string KnownBlocks::next() const {
-  constexpr std::size_t most = 128;  // many more than a page has
+  constexpr std::size_t max = 128;  // many more than a page has
   std::string hashes;
-  for (std::size_t i = next_; blocks_ != nullptr && i < std::min(next_ + most, blocks_->size());
+  for (std::size_t i = next_; blocks_ != nullptr && i < std::min(next_ + max, blocks_->size());
        ++i) {
     hashes += (*blocks_)[i].head.hash;
   }

@@ -42,7 +42,7 @@ class Silence {
   bool changed_ = false;
 };
 
-void say(int terminal, std::string_view text) {
+void write_to_terminal(int terminal, std::string_view text) {
   (void)!::write(terminal, text.data(), text.size());
 }
 
@@ -81,11 +81,11 @@ std::optional<std::string> ask_for_password(const std::string& prompt) {
   std::string line;
   {
     const Silence silence(terminal);
-    say(terminal, prompt);
+    write_to_terminal(terminal, prompt);
     for (char c = 0; ::read(terminal, &c, 1) == 1 && c != '\n';) {
       line += c;
     }
-    say(terminal, "\n");
+    write_to_terminal(terminal, "\n");
   }
   ::close(terminal);
   return line;

@@ -81,19 +81,19 @@ std::string likely_command(const std::string& word) {
 
 std::optional<std::string> check_arguments(const CommandSpec& command,
                                            const std::vector<std::string>& args) {
-  std::size_t least = 0;
-  std::size_t most = command.positionals.size();
+  std::size_t min = 0;
+  std::size_t max = command.positionals.size();
   for (const Positional& positional : command.positionals) {
-    least += positional.optional ? 0 : 1;
+    min += positional.optional ? 0 : 1;
     if (positional.repeated) {
-      most = std::numeric_limits<std::size_t>::max();
+      max = std::numeric_limits<std::size_t>::max();
     }
   }
-  if (args.size() < least) {
+  if (args.size() < min) {
     return std::string(command.positionals[args.size()].name) + " is missing";
   }
-  if (args.size() > most) {
-    return "'" + args[most] + "' is one argument too many; quote values that contain spaces";
+  if (args.size() > max) {
+    return "'" + args[max] + "' is one argument too many; quote values that contain spaces";
   }
   return std::nullopt;
 }

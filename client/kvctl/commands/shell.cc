@@ -154,12 +154,12 @@ class Shell {
 
   // Only those that need no quotes, and none if there are many, whose common prefix would mislead.
   std::vector<std::string> keys(const std::string& prefix) {
-    constexpr std::int64_t most = 200;
+    constexpr std::int64_t max = 200;
     const auto page = session_.client().call<Page>({.code = CommandCode::scan,
                                                     .db = session_.globals().db,
                                                     .key = prefix,
                                                     .args = {""},
-                                                    .number = most},
+                                                    .number = max},
                                                    {.deadline = std::chrono::seconds(1)});
     std::vector<std::string> keys =
         page && page->cursor.empty() ? page->items : std::vector<std::string>();

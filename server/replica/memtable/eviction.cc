@@ -72,14 +72,14 @@ void Eviction::evict_unless_loaded(const ObjectKey& object) {
 void Eviction::evict_cells() {
   constexpr int max_spared = 32;  // in a row
   constexpr int max_rounds = 3;
-  constexpr std::size_t least_visits = 16;
+  constexpr std::size_t min_visits = 16;
   constexpr std::size_t bytes_per_visit = 16;
   const std::size_t before = table_.bytes();
   if (before <= bound_) {
     return;
   }
   const std::size_t growth = before - std::clamp(stuck_at_bytes_, bound_, before);
-  const std::size_t max_empty_visits = least_visits + growth / bytes_per_visit;
+  const std::size_t max_empty_visits = min_visits + growth / bytes_per_visit;
   int ahead = 16;
   const auto goes_on = [&] {
     const std::size_t bytes = table_.bytes();

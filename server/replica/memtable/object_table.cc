@@ -120,9 +120,9 @@ void ObjectTable::make_room(Shard& shard) {
   if (4 * (shard.used + 1) <= 3 * shard.slots.size()) {
     return;
   }
-  constexpr std::size_t least = 8;
+  constexpr std::size_t min = 8;
   const std::size_t slots = shard.slots.size();
-  resize(shard, std::max(least, slots + slots / 4));
+  resize(shard, std::max(min, slots + slots / 4));
 }
 
 void ObjectTable::reserve_at(std::uint64_t key_hash, std::size_t objects) {
@@ -188,14 +188,14 @@ void ObjectTable::split(std::uint64_t key_hash) {
 // one would probe past all earlier ones. Long probes therefore split a shard, too. Anybody may
 // choose keys whose hashes begin alike: their shard grows, and the directory stays small.
 void ObjectTable::insert(ObjectEntry& entry, std::uint64_t key_hash) {
-  constexpr std::size_t least_in_shard = 512;
+  constexpr std::size_t min_in_shard = 512;
   constexpr std::size_t longest_probe = 128;
   constexpr unsigned small_depth = 16;  // half a megabyte of directory
   Shard& shard = shard_of(key_hash);
   make_room(shard);
   const std::size_t probes = put(shard, {key_hash, entry});
   ++size_;
-  const bool is_crowded = shard.used > least_in_shard && probes > longest_probe;
+  const bool is_crowded = shard.used > min_in_shard && probes > longest_probe;
   if ((shard.used > max_in_shard || is_crowded) &&
       shard.depth < std::max<std::size_t>(small_depth, std::bit_width(size_ / max_in_shard))) {
     split(key_hash);

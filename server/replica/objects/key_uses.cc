@@ -93,10 +93,11 @@ KeyUses::Slot& KeyUses::claim(std::uint64_t key_hash) {
   if (const Slot* const known = find(key_hash)) {
     return slots[static_cast<std::size_t>(known - slots.data())];
   }
-  Slot& least = *std::ranges::min_element(slots, {}, [&](const Slot& one) { return rank_of(one); });
-  least.tag = use_tag(key_hash) & 0xFFFU;
-  least.count = 0;
-  return least;
+  Slot& coldest =
+      *std::ranges::min_element(slots, {}, [&](const Slot& one) { return rank_of(one); });
+  coldest.tag = use_tag(key_hash) & 0xFFFU;
+  coldest.count = 0;
+  return coldest;
 }
 
 unsigned KeyUses::age_of(const Slot& slot) const {

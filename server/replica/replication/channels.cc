@@ -36,7 +36,7 @@ void PeerSubscription::hear(const wire::Interest& interest) {
   for (const wire::Interest::Listeners& one : interest.listeners) {
     if (one.count == 0) {
       listeners_.erase(one.channel);
-    } else if (listeners_.size() < wire::Interest::most_listeners) {
+    } else if (listeners_.size() < wire::Interest::max_listeners) {
       listeners_[one.channel] = one.count;
     }
   }
@@ -249,7 +249,7 @@ std::optional<wire::Interest> Channels::own_interest() const {
   }
   interest.everything = patterns_;
   for (const auto& [channel, count] : listeners_) {
-    if (interest.listeners.size() < wire::Interest::most_listeners) {
+    if (interest.listeners.size() < wire::Interest::max_listeners) {
       interest.listeners.push_back({channel, count});
     }
   }
@@ -265,7 +265,7 @@ std::optional<wire::Interest> Channels::take_changes() {
     (numbers_.contains(number) ? interest.more : interest.less).push_back(number);
   }
   interest.everything = patterns_;
-  while (!recounted_.empty() && interest.listeners.size() < wire::Interest::most_listeners) {
+  while (!recounted_.empty() && interest.listeners.size() < wire::Interest::max_listeners) {
     const std::uint64_t channel = recounted_.extract(recounted_.begin()).value();
     const auto now = listeners_.find(channel);
     interest.listeners.push_back({channel, now == listeners_.end() ? 0 : now->second});

@@ -72,8 +72,8 @@ void ClockSync::update_cluster_time(Now now) {
   ahead_ms.push_back(own_ms);
   const auto middle = ahead_ms.begin() + (ahead_ms.size() - 1) / 2;
   std::nth_element(ahead_ms.begin(), middle, ahead_ms.end());
-  const auto [least, greatest] = std::ranges::minmax(ahead_ms);
-  clocks.agree(*middle, greatest - least);
+  const auto [lowest, greatest] = std::ranges::minmax(ahead_ms);
+  clocks.agree(*middle, greatest - lowest);
 }
 
 // True once every member was heard, because any of them may be the only one that knows a clock.
@@ -103,7 +103,7 @@ Hlc ClockSync::promised_time(Now now) {
 }
 
 Hlc ClockSync::horizon(Now now) {
-  Hlc least = promised_time(now);
+  Hlc lowest = promised_time(now);
   for (const wire::Member& member : members_.all()) {
     if (member.node == own_.node || member.state != wire::MemberState::active) {
       continue;
@@ -113,9 +113,9 @@ Hlc ClockSync::horizon(Now now) {
       return 0;
     }
     const Horizon& horizon = known->second;
-    least = std::min(least, horizon.needs.leq(group_.applied()) ? horizon.next : horizon.reached);
+    lowest = std::min(lowest, horizon.needs.leq(group_.applied()) ? horizon.next : horizon.reached);
   }
-  return least;
+  return lowest;
 }
 
 // Without another member to compare with, a wall clock that jumps more than an hour ahead while

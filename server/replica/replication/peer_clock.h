@@ -19,9 +19,9 @@ class PeerClock {
     // Two clocks for deadlines drift apart by at most 1 ms a second. The estimate sinks as fast, so
     // that no deadline of the peer is read too early.
     const auto drift_us = static_cast<std::int64_t>((now_us - heard_us_) / 1000);
-    const std::int64_t least_us = ahead_ms * 1000;
+    const std::int64_t min_us = ahead_ms * 1000;
     ahead_us_ =
-        std::clamp(ahead_us_ - drift_us, least_us, least_us + static_cast<std::int64_t>(delay_us));
+        std::clamp(ahead_us_ - drift_us, min_us, min_us + static_cast<std::int64_t>(delay_us));
     heard_us_ = now_us;
   }
   [[nodiscard]] std::int64_t ahead_ms() const { return ahead_us_ / 1000; }

@@ -23,7 +23,7 @@ class PushPace {
   [[nodiscard]] bool is_steady() const { return close_pushes_ == steady_pushes; }
 
   void pushed(std::uint64_t ops, std::uint64_t now_us) {
-    const bool is_close = ops >= least_steady_ops && now_us < pushed_us_ + pause_us;
+    const bool is_close = ops >= min_steady_ops && now_us < pushed_us_ + pause_us;
     close_pushes_ = is_close ? std::min(close_pushes_ + 1, steady_pushes) : 0;
     pushed_us_ = now_us;
   }
@@ -34,7 +34,7 @@ class PushPace {
   static constexpr std::uint64_t steady_gather_us = 750;
   static constexpr std::uint64_t pause_us = 2500;  // ends a flow
   // A client that waits until a peer shows each write must not cause a steady flow.
-  static constexpr std::uint64_t least_steady_ops = 3;
+  static constexpr std::uint64_t min_steady_ops = 3;
   static constexpr unsigned steady_pushes = 16;
 
   std::uint64_t pushed_us_ = 0;

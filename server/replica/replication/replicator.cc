@@ -190,7 +190,7 @@ void Replicator::follow_members(bool copies_state, Now now) {
 std::uint64_t Replicator::round_trip_us() const {
   std::uint64_t longest_us = 0;
   for (const auto& [connection, link] : links_) {
-    longest_us = std::max(longest_us, link.timing.round_trip.least_us().value_or(0));
+    longest_us = std::max(longest_us, link.timing.round_trip.min_us().value_or(0));
   }
   return longest_us;
 }
@@ -228,7 +228,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
         view.bytes_sent += link.outflow.sent_bytes;
         view.bytes_received += link.inflow.received_bytes;
         view.bytes_under_way = link.in_flight();
-        view.round_trip_us = link.timing.round_trip.least_us();
+        view.round_trip_us = link.timing.round_trip.min_us();
       }
     }
     if (!view.connected) {

@@ -37,7 +37,7 @@ class RoundTrip {
   }
 
   // The least of the latest samples, because a queue or a busy peer can only lengthen one.
-  [[nodiscard]] std::optional<std::uint64_t> least_us() const {
+  [[nodiscard]] std::optional<std::uint64_t> min_us() const {
     if (count_ == 0) {
       return std::nullopt;
     }

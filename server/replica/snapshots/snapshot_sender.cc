@@ -18,7 +18,7 @@ constexpr std::size_t max_slice_bytes = 78u << 20;   // of the 80 MiB of a frame
 std::uint64_t slice_bytes(const Link* link, const Config& config) {
   constexpr std::uint64_t distant_us = 5000;
   constexpr std::uint64_t near_bytes = 1u << 20;
-  const bool is_distant = link != nullptr && link->timing.round_trip.least_us() > distant_us;
+  const bool is_distant = link != nullptr && link->timing.round_trip.min_us() > distant_us;
   return is_distant ? config.pull_answer() : std::min(near_bytes, config.pull_answer());
 }
 

@@ -458,7 +458,7 @@ struct Field {
   std::int64_t operand = 0;
   Overflow overflow = Overflow::wrap;
 
-  [[nodiscard]] Int128 least() const { return is_signed ? -(Int128{1} << (bits - 1)) : 0; }
+  [[nodiscard]] Int128 lowest() const { return is_signed ? -(Int128{1} << (bits - 1)) : 0; }
   [[nodiscard]] Int128 greatest() const { return (Int128{1} << (is_signed ? bits - 1 : bits)) - 1; }
   [[nodiscard]] Int128 read(const Bits& from) const {
     Int128 value = 0;
@@ -485,14 +485,14 @@ struct Field {
   }
   // Applies the overflow rule to a value; nullopt if the rule is FAIL and the value does not fit.
   [[nodiscard]] std::optional<Int128> apply_overflow(Int128 value) const {
-    if (value >= least() && value <= greatest()) {
+    if (value >= lowest() && value <= greatest()) {
       return value;
     }
     switch (overflow) {
       case Overflow::fail:
         return std::nullopt;
       case Overflow::saturate:
-        return value < least() ? least() : greatest();
+        return value < lowest() ? lowest() : greatest();
       case Overflow::wrap:
         break;
     }

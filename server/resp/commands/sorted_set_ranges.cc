@@ -43,7 +43,7 @@ struct Scores {
 };
 
 struct NameBound {
-  enum class Kind : std::uint8_t { least, name, greatest } kind;
+  enum class Kind : std::uint8_t { lowest, name, greatest } kind;
   std::string name;
   bool exclusive;
 
@@ -51,7 +51,7 @@ struct NameBound {
     return kind == Kind::name ? (exclusive ? other < name : other <= name) : kind == Kind::greatest;
   }
   [[nodiscard]] bool includes_from_above(std::string_view other) const {
-    return kind == Kind::name ? (exclusive ? other > name : other >= name) : kind == Kind::least;
+    return kind == Kind::name ? (exclusive ? other > name : other >= name) : kind == Kind::lowest;
   }
 };
 // A range of names. It is only meaningful if all members have the same score.
@@ -93,7 +93,7 @@ std::optional<Scores> parse_scores(const Call& call, std::size_t min, std::size_
 
 std::optional<NameBound> parse_name_bound(std::string_view text) {
   if (text == "-" || text == "+") {
-    const auto kind = text == "-" ? NameBound::Kind::least : NameBound::Kind::greatest;
+    const auto kind = text == "-" ? NameBound::Kind::lowest : NameBound::Kind::greatest;
     return NameBound{kind, {}, false};
   }
   if (text.starts_with('[') || text.starts_with('(')) {

@@ -110,11 +110,11 @@ class AddOrTrimParser {
       }
       trim.length = static_cast<std::uint64_t>(*length);
     } else {
-      const auto least = stream_id_at(call_, next_);
-      if (!least) {
+      const auto min_id = stream_id_at(call_, next_);
+      if (!min_id) {
         return false;
       }
-      trim.least = *least;
+      trim.min_id = *min_id;
     }
     options_.trim = trim;
     return true;

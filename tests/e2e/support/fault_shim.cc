@@ -25,7 +25,7 @@ struct Faults {
   std::int64_t shown_ns;  // … the clock shows this time …
   std::int64_t speed;     // … and runs this many times as fast
   std::int64_t syncs_lie;
-  std::int64_t most_threads;  // that the process may start in its life; 0: no limit
+  std::int64_t max_threads;  // that the process may start in its life; 0: no limit
   std::int64_t sync_delay_us;
 };
 
@@ -95,8 +95,8 @@ int fdatasync(int file) { return faulty_sync("fdatasync", file); }
 int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*),
                    void* argument) noexcept {
   static std::atomic<std::int64_t> started = 0;
-  const std::int64_t most = faults() == nullptr ? 0 : faults()->most_threads;
-  if (++started > most && most != 0) {
+  const std::int64_t max = faults() == nullptr ? 0 : faults()->max_threads;
+  if (++started > max && max != 0) {
     return EAGAIN;
   }
   const auto create =

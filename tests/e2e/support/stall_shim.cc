@@ -55,12 +55,12 @@ auto call_and_stall(const char* name, Arguments... arguments) {
 
 extern "C" {
 
-int epoll_wait(int set, epoll_event* events, int most, int timeout_ms) {
-  return call_and_stall<epoll_wait>("epoll_wait", set, events, most, timeout_ms);
+int epoll_wait(int set, epoll_event* events, int max, int timeout_ms) {
+  return call_and_stall<epoll_wait>("epoll_wait", set, events, max, timeout_ms);
 }
 
-int epoll_pwait(int set, epoll_event* events, int most, int timeout_ms, const sigset_t* signals) {
-  return call_and_stall<epoll_pwait>("epoll_pwait", set, events, most, timeout_ms, signals);
+int epoll_pwait(int set, epoll_event* events, int max, int timeout_ms, const sigset_t* signals) {
+  return call_and_stall<epoll_pwait>("epoll_pwait", set, events, max, timeout_ms, signals);
 }
 
 int poll(pollfd* files, nfds_t count, int timeout_ms) {

@@ -190,7 +190,7 @@ TEST_CASE("a fault lasts while a problem has its code and subject, whatever the 
   for (int i = 0; i < 300; ++i) {
     log.note({{clock_skew, "5 s", std::to_string(i)}}, 6000 + i);
   }
-  CHECK(log.faults().size() == FaultLog::most);
+  CHECK(log.faults().size() == FaultLog::max);
 }
 
 TEST_CASE("a core that does not answer makes the node unready, not slow and not dead") {

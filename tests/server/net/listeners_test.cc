@@ -22,7 +22,7 @@ struct ClientBench {
   }
   std::shared_ptr<Remote> connects_and_greets() {
     auto remote = connects();
-    remote->says(wire::ClientMessage(wire::ClientHello{}));
+    remote->sends(wire::ClientMessage(wire::ClientHello{}));
     return remote;
   }
   // Answers all requests that the core has got.
@@ -76,8 +76,8 @@ TEST_CASE("a client greets, asks and is answered in one write per tick") {
   REQUIRE(client_messages(remote->sent).size() == 1);
   CHECK(std::get<wire::ServerHello>(client_messages(remote->sent)[0]).name == "n1");
   remote->sent.clear();
-  remote->says(request(11));
-  remote->says(request(12));
+  remote->sends(request(11));
+  remote->sends(request(12));
   CHECK(bench.counters.requests_in_flight == 2);
   bench.answer_all();
   const auto messages = client_messages(remote->sent);
@@ -93,7 +93,7 @@ TEST_CASE("requests cut at every byte are the same requests") {
   const std::string bytes = wire::encode(wire::ClientMessage(wire::ClientHello{})) +
                             wire::encode(request(1)) + wire::encode(request(2));
   for (const char byte : bytes) {
-    remote->says(std::string_view(&byte, 1));
+    remote->sends(std::string_view(&byte, 1));
   }
   CHECK(bench.core.of<replica::ClientRequest>().size() == 2);
 }
@@ -122,7 +122,7 @@ TEST_CASE("garbage is answered with a sentence, counted, and the connection ends
   for (const Row& row : table) {
     ClientBench bench;
     const auto remote = bench.connects();
-    remote->says(row.bytes);
+    remote->sends(row.bytes);
     CAPTURE(row.bytes);
     CHECK(bench.rejected(row.reason) == 1);
     CHECK(remote->finished);
@@ -140,7 +140,7 @@ TEST_CASE("garbage is answered with a sentence, counted, and the connection ends
 TEST_CASE("after the hello anything but a request ends the connection") {
   ClientBench bench;
   const auto remote = bench.connects_and_greets();
-  remote->says(wire::ClientMessage(wire::ClientHello{}));
+  remote->sends(wire::ClientMessage(wire::ClientHello{}));
   CHECK(error_of(*remote) == "after the hello only requests are expected");
   CHECK(bench.rejected(Rejection::bad_message) == 1);
 }
@@ -151,11 +151,11 @@ TEST_CASE("a command of a later version is refused by itself, and the connection
   wire::Request later;
   later.commands.resize(2);
   later.commands.back().code = static_cast<wire::CommandCode>(9999);
-  remote->says(wire::ClientMessage(later));
+  remote->sends(wire::ClientMessage(later));
   CHECK(error_of(*remote) == "this node does not know a command of the request");
   CHECK(bench.core.of<replica::ClientRequest>().empty());
   CHECK_FALSE(remote->finished);
-  remote->says(request(42));
+  remote->sends(request(42));
   CHECK(bench.core.of<replica::ClientRequest>().size() == 1);
 }
 
@@ -213,7 +213,7 @@ TEST_CASE("beyond the cap on requests in flight the socket is not read until hal
   for (std::uint64_t id = 1; id <= 10; ++id) {
     bytes += wire::encode(request(id));
   }
-  remote->says(bytes);
+  remote->sends(bytes);
   CHECK(bench.core.of<replica::ClientRequest>().size() == 4);
   CHECK(remote->paused);
   bench.answer_all();
@@ -233,10 +233,10 @@ TEST_CASE("the requests of a client wait until it has read its replies") {
   const auto slow = bench.connects_and_greets();
   slow->stuck = true;
   for (std::uint64_t id = 0; id < 40; ++id) {
-    slow->says(request(id));
+    slow->sends(request(id));
   }
   bench.answer_all();
-  slow->says(request(40));
+  slow->sends(request(40));
   bench.answer_all();
   CHECK(slow->paused);
   CHECK(bench.counters.client_requests == 40);
@@ -255,9 +255,9 @@ TEST_CASE("a client that reads nothing for a minute is cut off alone") {
   const auto other = bench.connects_and_greets();
   slow->stuck = true;
   for (std::uint64_t id = 0; id < 40; ++id) {
-    slow->says(request(id));
+    slow->sends(request(id));
   }
-  other->says(request(1));
+  other->sends(request(1));
   bench.answer_all();
   for (int second = 0; second <= 60; ++second) {
     CHECK_FALSE(slow->closed);
@@ -278,10 +278,10 @@ TEST_CASE("when all together hold too much, the largest is cut off") {
   const auto large = bench.connects_and_greets();
   const auto small = bench.connects_and_greets();
   const std::string big = wire::encode(request(1, 200'000));
-  large->says(std::string_view(big).substr(0, 70'000));
-  small->says(std::string_view(big).substr(0, 20'000));
+  large->sends(std::string_view(big).substr(0, 70'000));
+  small->sends(std::string_view(big).substr(0, 20'000));
   CHECK_FALSE(large->closed);
-  small->says(std::string_view(big).substr(20'000, 20'000));
+  small->sends(std::string_view(big).substr(20'000, 20'000));
   CHECK(large->closed);
   CHECK_FALSE(small->closed);
   CHECK(bench.rejected(Rejection::memory) == 1);
@@ -291,8 +291,8 @@ TEST_CASE("when all together hold too much, the largest is cut off") {
 TEST_CASE("a client that goes takes back what it waits for") {
   ClientBench bench;
   const auto remote = bench.connects_and_greets();
-  remote->says(request(1));
-  remote->says(request(2));
+  remote->sends(request(1));
+  remote->sends(request(2));
   remote->handler->broken();
   const auto disconnects = bench.core.of<replica::ClientGone>();
   REQUIRE(disconnects.size() == 1);
@@ -305,7 +305,7 @@ TEST_CASE("a client that goes takes back what it waits for") {
 TEST_CASE("a client that stops writing still gets its answers") {
   ClientBench bench;
   const auto remote = bench.connects_and_greets();
-  remote->says(request(1));
+  remote->sends(request(1));
   remote->handler->ended();
   CHECK_FALSE(remote->closed);
   bench.answer_all();
@@ -317,7 +317,7 @@ TEST_CASE("answers may come in any order") {
   ClientBench bench;
   const auto remote = bench.connects_and_greets();
   for (std::uint64_t id = 0; id < 5; ++id) {
-    remote->says(request(id));
+    remote->sends(request(id));
   }
   std::ranges::reverse(bench.core.inputs);
   bench.answer_all();
@@ -329,7 +329,7 @@ TEST_CASE("draining answers what is in flight, then closes") {
   ClientBench bench;
   const auto idle = bench.connects_and_greets();
   const auto busy = bench.connects_and_greets();
-  busy->says(request(1));
+  busy->sends(request(1));
   bench.listener.drain();
   CHECK(idle->finished);
   CHECK_FALSE(busy->finished);
@@ -343,8 +343,8 @@ TEST_CASE("what a client asks while the tick is full waits in line for the next"
   const auto first = bench.connects_and_greets();
   const auto second = bench.connects_and_greets();
   bench.core.full = true;
-  second->says(request(2));
-  first->says(request(1));
+  second->sends(request(2));
+  first->sends(request(1));
   CHECK(bench.core.inputs.empty());
   CHECK(first->paused);
   bench.core.full = false;
@@ -385,8 +385,8 @@ wire::PeerMessage hello() {
 TEST_CASE("the core hears of a connection, then of its messages, then of its end") {
   PeerBench bench;
   const auto remote = bench.connects(7);
-  remote->says(hello());
-  remote->says(wire::PeerMessage(wire::Heartbeat{}));
+  remote->sends(hello());
+  remote->sends(wire::PeerMessage(wire::Heartbeat{}));
   remote->handler->ended();
   REQUIRE(bench.core.inputs.size() == 4);
   CHECK(std::get<replica::PeerConnected>(bench.core.inputs[0]).dial == 7);
@@ -400,11 +400,11 @@ TEST_CASE("the core hears of a connection, then of its messages, then of its end
 TEST_CASE("a peer that talks nonsense is closed and counted") {
   PeerBench bench;
   const auto bad_frame = bench.connects();
-  bad_frame->says(std::string(8, '\xff'));
+  bad_frame->sends(std::string(8, '\xff'));
   CHECK(bad_frame->closed);
   CHECK(bench.rejections.count(Port::peer, Rejection::bad_frame) == 1);
   const auto bad_message = bench.connects();
-  bad_message->says(wire::encode_frame(std::string(16, '\xff')));
+  bad_message->sends(wire::encode_frame(std::string(16, '\xff')));
   CHECK(bad_message->closed);
   CHECK(bench.rejections.count(Port::peer, Rejection::bad_message) == 1);
   CHECK(bench.core.of<replica::PeerClosed>().size() == 2);
@@ -414,7 +414,7 @@ TEST_CASE("a peer is heard also while clients fill every tick") {
   PeerBench bench;
   const auto remote = bench.connects();
   bench.core.full = true;
-  remote->says(hello());
+  remote->sends(hello());
   CHECK_FALSE(remote->paused);
   CHECK(bench.core.of<replica::PeerReceived>().size() == 1);
 }
@@ -422,16 +422,16 @@ TEST_CASE("a peer is heard also while clients fill every tick") {
 TEST_CASE("of a message that is long in coming the core hears each second that it comes") {
   PeerBench bench;
   const auto remote = bench.connects();
-  remote->says(hello());
+  remote->sends(hello());
   const std::string frame = wire::encode(wire::PeerMessage(wire::Heartbeat{}));
   const auto heard_events = [&] { return bench.core.of<replica::PeerHeard>().size(); };
   for (std::size_t at = 0; at + 1 < frame.size(); ++at) {
-    remote->says(frame.substr(at, 1));
+    remote->sends(frame.substr(at, 1));
     bench.core.clock_us += 500'000;
   }
   CHECK(heard_events() == (frame.size() - 2) / 2);
   CHECK(bench.core.of<replica::PeerReceived>().size() == 1);
-  remote->says(frame.substr(frame.size() - 1));
+  remote->sends(frame.substr(frame.size() - 1));
   CHECK(bench.core.of<replica::PeerReceived>().size() == 2);
 }
 
@@ -440,7 +440,7 @@ TEST_CASE("before its hello a peer may not send much") {
   const auto remote = bench.connects();
   std::string header(8, '\0');
   header[2] = 0x20;  // 2 MiB
-  remote->says(header);
+  remote->sends(header);
   CHECK(remote->closed);
 }
 
@@ -448,7 +448,7 @@ TEST_CASE("a silent stranger at the peer door is closed") {
   PeerBench bench;
   const auto silent = bench.connects();
   const auto member = bench.connects();
-  member->says(hello());
+  member->sends(hello());
   bench.core.clock_us += 11'000'000;
   bench.listener.sweep();
   CHECK(silent->closed);
@@ -483,7 +483,7 @@ TEST_CASE("peers share a frame only if their pushes are the same") {
 TEST_CASE("last words leave before the core's close does") {
   PeerBench bench;
   const auto remote = bench.connects();
-  remote->says(hello());
+  remote->sends(hello());
   const auto id = bench.core.of<replica::PeerConnected>()[0]->connection;
   bench.listener.send({id, wire::PeerMessage(wire::Goodbye{})});
   bench.listener.close({id});
@@ -500,7 +500,7 @@ TEST_CASE("a peer that never reads is closed before it costs much") {
   limits.unsent = 10'000;
   PeerBench bench(limits);
   const auto remote = bench.connects();
-  remote->says(hello());
+  remote->sends(hello());
   remote->stuck = true;
   const auto id = bench.core.of<replica::PeerConnected>()[0]->connection;
   for (int i = 0; i < 1000 && !remote->closed; ++i) {

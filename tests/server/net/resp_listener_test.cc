@@ -34,7 +34,7 @@ struct RespBench {
   }
   std::string answers(Remote& remote, std::string_view line) {
     remote.sent.clear();
-    remote.says(std::string(line) + "\r\n");
+    remote.sends(std::string(line) + "\r\n");
     tick();
     return remote.sent;
   }
@@ -52,29 +52,29 @@ struct RespBench {
 constexpr std::string_view half_a_request = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$10\r\nhalf";
 
 TEST_CASE("however much one client has asked for, another is answered within three ticks") {
-  for (const std::size_t most : {std::size_t{1} << 30, std::size_t{768} << 10}) {
-    CAPTURE(most);  // limit for a reply; with the larger one all are sent, with the smaller one all
-                    // are refused
+  for (const std::size_t max : {std::size_t{1} << 30, std::size_t{768} << 10}) {
+    CAPTURE(max);  // limit for a reply; with the larger one all are sent, with the smaller one all
+                   // are refused
     resp::Options options;
-    options.max_reply_bytes = most;
+    options.max_reply_bytes = max;
     RespBench bench({}, options);
     const auto greedy = bench.connects();
     const auto other = bench.connects();
     const std::string value(900 << 10, 'v');
-    greedy->says("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$921600\r\n" + value + "\r\n");
+    greedy->sends("*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$921600\r\n" + value + "\r\n");
     bench.tick();
     std::string pipeline;
     for (int i = 0; i < 1000; ++i) {
       pipeline += "GET big\r\n";
     }
-    greedy->says(pipeline);
+    greedy->sends(pipeline);
     REQUIRE(greedy->handler != nullptr);
     CHECK(greedy->paused);
     for (int tick = 0; tick < 3; ++tick) {
       bench.tick();
       REQUIRE_FALSE(other->paused);
       other->sent.clear();
-      other->says("PING\r\n");
+      other->sends("PING\r\n");
       bench.tick();  // the greedy client was first
       bench.tick();  // run …
       bench.tick();  // … and sent
@@ -88,14 +88,14 @@ TEST_CASE("who waits is not read from until it has been served, whatever it had 
   RespBench bench;
   const auto greedy = bench.connects();
   const auto other = bench.connects();
-  greedy->says("SET big " + std::string(60 << 10, 'v') + "\r\n");
+  greedy->sends("SET big " + std::string(60 << 10, 'v') + "\r\n");
   bench.tick();
   std::string pipeline;
   for (int i = 0; i < 20; ++i) {
     pipeline += "GET big\r\n";  // fill the tick
   }
-  greedy->says(pipeline);
-  other->says(half_a_request);
+  greedy->sends(pipeline);
+  other->sends(half_a_request);
   bench.listener.run_batch();
   CHECK(other->paused);
   for (int tick = 0; tick < 5; ++tick) {
@@ -117,7 +117,7 @@ TEST_CASE("the requests of many clients run in the order of their reads, within 
   std::ranges::reverse(clients);
   const std::uint64_t before = bench.listener.server().commands_processed;
   for (const auto& client : clients) {
-    client->says("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n");
+    client->sends("*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n");
   }
   CHECK(bench.listener.server().commands_processed - before == 96);  // three full batches
   bench.tick();
@@ -129,7 +129,7 @@ TEST_CASE("the requests of many clients run in the order of their reads, within 
 TEST_CASE("the end of a connection does not overtake its requests in the read batch") {
   RespBench bench;
   const auto leaver = bench.connects();
-  leaver->says("SET a 1\r\nBLPOP q 0\r\n");
+  leaver->sends("SET a 1\r\nBLPOP q 0\r\n");
   SUBCASE("it ends") { leaver->handler->ended(); }
   SUBCASE("it breaks") { leaver->handler->broken(); }
   CHECK(leaver->closed);
@@ -143,15 +143,15 @@ TEST_CASE("a client that is dismissed runs none of its requests in the read batc
   const auto other = bench.connects();
   const auto client = bench.connects();
   SUBCASE("an earlier request of the batch kills it") {
-    other->says("CLIENT KILL TYPE normal\r\n");
-    client->says("SET a 1\r\n");
+    other->sends("CLIENT KILL TYPE normal\r\n");
+    client->sends("SET a 1\r\n");
   }
   SUBCASE("it has given them up") {
-    client->says("SET a 1\r\n");
+    client->sends("SET a 1\r\n");
     client->handler->abandoned();
   }
   SUBCASE("the node stops") {
-    client->says("SET a 1\r\n");
+    client->sends("SET a 1\r\n");
     bench.listener.drain();
   }
   const VersionVector before = bench.node.replica().applied();
@@ -165,10 +165,10 @@ TEST_CASE("row 6: who begins a request and does not go on is cut off in time, wh
   RespBench bench;
   const auto idle = bench.connects();
   const auto sleeper = bench.connects();
-  sleeper->says(half_a_request);
+  sleeper->sends(half_a_request);
   bench.passes_ms(59'000);
   CHECK_FALSE(sleeper->closed);
-  sleeper->says("more");
+  sleeper->sends("more");
   bench.passes_ms(59'000);
   CHECK_FALSE(sleeper->closed);
   bench.passes_ms(2'000);
@@ -182,7 +182,7 @@ TEST_CASE(
     "row 19: who stops writing gets the answers to what was whole, and nothing else happens") {
   RespBench bench;
   const auto leaver = bench.connects();
-  leaver->says("SET a 1\r\n" + std::string(half_a_request));
+  leaver->sends("SET a 1\r\n" + std::string(half_a_request));
   leaver->handler->ended();
   bench.tick();
   CHECK(leaver->sent == "+OK\r\n");
@@ -195,7 +195,7 @@ TEST_CASE("row 21: a connection that breaks in the middle of a value leaves noth
   RespBench bench;
   const auto other = bench.connects();
   const auto breaks = bench.connects();
-  breaks->says("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\n" + std::string(7'000'000, 'v'));
+  breaks->sends("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$8000000\r\n" + std::string(7'000'000, 'v'));
   CHECK(bench.counters.resp_buffered_bytes >= 7'000'000);
   breaks->handler->broken();
   bench.tick();
@@ -215,7 +215,7 @@ TEST_CASE("row 22: who does not read is not served, and cut off alone after a mi
   const auto other = bench.connects();
   deaf->stuck = true;
   for (int i = 0; i < 100; ++i) {
-    deaf->says("PING\r\n");
+    deaf->sends("PING\r\n");
     bench.tick();
   }
   CHECK(deaf->written == "+PONG\r\n");
@@ -256,20 +256,20 @@ TEST_CASE("who asks for more than may be unsent gets all of it, as fast as it re
   for (int i = 0; i < 100; ++i) {
     requests += "GET big\r\n";
   }
-  client->says(requests);
-  std::size_t most = 0;
+  client->sends(requests);
+  std::size_t max = 0;
   std::size_t read = 0;
   for (int round = 0; round < 1000 && read < 100 * 1'000'000; ++round) {
     for (int tick = 0; tick < 5; ++tick) {
       bench.tick();
     }
-    most = std::max(most, client->written.size());
+    max = std::max(max, client->written.size());
     client->takes();
     read += std::exchange(client->sent, {}).size();
   }
   CHECK_FALSE(client->closed);
   CHECK(read == 100 * (1'000'000 + std::string_view("$1000000\r\n\r\n").size()));
-  CHECK(most < limits.unsent);
+  CHECK(max < limits.unsent);
 }
 
 TEST_CASE("a client may send its whole pipeline before it reads the first reply") {
@@ -289,7 +289,7 @@ TEST_CASE("a client may send its whole pipeline before it reads the first reply"
         bench.tick();
       }
       REQUIRE_FALSE(client->paused);
-      client->says(request);
+      client->sends(request);
       bench.tick();
     }
     const std::size_t all = requests * (value.size() + std::string_view("$1000000\r\n\r\n").size());
@@ -308,7 +308,7 @@ TEST_CASE("who goes while something holds it up is not waited for any longer tha
   const auto other = bench.connects();
   const auto leaver = bench.connects();
   bench.answers(*other, "CLIENT PAUSE 100");
-  leaver->says("PING\r\nBLPOP q 0\r\n");
+  leaver->sends("PING\r\nBLPOP q 0\r\n");
   bench.listener.run_batch();
   CHECK(leaver->paused);
   leaver->handler->hung_up();
@@ -328,10 +328,10 @@ TEST_CASE("row 74: when all together hold too much, the largest is cut off") {
   const auto large = bench.connects();
   const auto small = bench.connects();
   const std::string beginning = "*2\r\n$4\r\nECHO\r\n$8000000\r\n";
-  large->says(beginning + std::string(600'000, 'v'));
-  small->says(beginning + std::string(100'000, 'v'));
+  large->sends(beginning + std::string(600'000, 'v'));
+  small->sends(beginning + std::string(100'000, 'v'));
   CHECK_FALSE(large->closed);
-  large->says(std::string(600'000, 'v'));
+  large->sends(std::string(600'000, 'v'));
   CHECK(large->closed);
   CHECK_FALSE(small->closed);
   CHECK(bench.rejected(Rejection::memory) == 1);
@@ -352,16 +352,16 @@ TEST_CASE("row 69: one client too many is told so") {
 
 TEST_CASE("rows 2 to 15: strangers are counted, and the log names them but not what they said") {
   RespBench bench;
-  const auto says = [&](std::string_view bytes) {
+  const auto sends = [&](std::string_view bytes) {
     const auto stranger = bench.connects();
-    stranger->says(bytes);
+    stranger->sends(bytes);
     bench.tick();
     CHECK((stranger->finished || stranger->closed));
   };
-  says("*1\r\n$secret\r\n");
+  sends("*1\r\n$secret\r\n");
   CHECK(bench.rejected(Rejection::bad_frame) == 1);
-  says("POST /secret HTTP/1.1\r\nHost: secret\r\n\r\n");
-  says("\x16\x03\x01 secret");
+  sends("POST /secret HTTP/1.1\r\nHost: secret\r\n\r\n");
+  sends("\x16\x03\x01 secret");
   CHECK(bench.rejected(Rejection::wrong_protocol) == 2);
   const std::string log = bench.log.text();
   CHECK(log.find("192.0.2.1:4711") != std::string::npos);
@@ -380,7 +380,7 @@ TEST_CASE("what asks for much and reads nothing takes no more memory than it may
   for (int i = 0; i < 10'000; ++i) {
     requests += "GET big\r\n";
   }
-  deaf->says(requests);
+  deaf->sends(requests);
   for (int tick = 0; tick < 100; ++tick) {
     bench.tick();
     REQUIRE(bench.counters.resp_buffered_bytes < limits.unsent);

@@ -10,12 +10,12 @@ namespace starling::net {
 namespace {
 
 // A socket that takes at most so many bytes.
-std::string send_part(SendQueue& queue, std::size_t most) {
+std::string send_part(SendQueue& queue, std::size_t max) {
   std::array<iovec, 3> room{};
   std::string bytes;
   for (const iovec& piece : queue.front(room)) {
     bytes.append(static_cast<const char*>(piece.iov_base),
-                 std::min(piece.iov_len, most - bytes.size()));
+                 std::min(piece.iov_len, max - bytes.size()));
   }
   queue.drop_front(bytes.size());
   return bytes;

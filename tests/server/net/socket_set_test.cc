@@ -53,7 +53,7 @@ struct Pair {
     connection = tcp_connection(acceptor.accept(), sockets);
     connection->start(heard);
   }
-  void say(std::string_view text) { asio::write(client, asio::buffer(text)); }
+  void send(std::string_view text) { asio::write(client, asio::buffer(text)); }
 
   tcp::socket client;
   Heard heard;
@@ -78,7 +78,7 @@ TEST_CASE("bytes that come while reading is paused are there afterwards, and so 
   Loop loop;
   Pair pair(loop.context, loop.sockets);
   pair.connection->pause_reading();
-  pair.say("one");
+  pair.send("one");
   loop.settle();
   pair.client.close();
   loop.settle();
@@ -100,15 +100,15 @@ TEST_CASE("requests that a client has given up while the node was stalled are no
   one_shot.heard.is_client = true;
   gone.heard.is_client = patient.heard.is_client = held_back.heard.is_client = true;
   held_back.connection->pause_reading();
-  held_back.say("old");
+  held_back.send("old");
   loop.settle();
   for (Pair* pair : {&gone, &patient, &peer}) {
-    pair->say("old");
+    pair->send("old");
   }
   const int on = 1;  // the request and the end travel in one packet
   REQUIRE(::setsockopt(one_shot.client.native_handle(), IPPROTO_TCP, TCP_CORK, &on, sizeof on) ==
           0);
-  one_shot.say("old");
+  one_shot.send("old");
   one_shot.client.shutdown(tcp::socket::shutdown_send);
   std::this_thread::sleep_for(std::chrono::milliseconds(600));
   for (Pair* pair : {&gone, &peer, &held_back}) {
@@ -138,7 +138,7 @@ TEST_CASE("a session may drop another connection that has something to say in th
         }
       }
     };
-    pair->say("hello");
+    pair->send("hello");
   }
   loop.settle();
   int calls = 0;
@@ -183,7 +183,7 @@ TEST_CASE("a session may drop its own connection while it is told of bytes") {
   Loop loop;
   Pair pair(loop.context, loop.sockets);
   pair.heard.on_received = [&] { pair.connection.reset(); };
-  pair.say("hello");
+  pair.send("hello");
   loop.settle();
   CHECK(pair.heard.text == "hello");
   std::array<char, 8> rest{};
@@ -226,7 +226,7 @@ TEST_CASE("what is put behind a turn runs once all that were ready have been tol
       std::move_only_function<void()> task = [&] { order.emplace_back("behind"); };
       CHECK(loop.sockets.run_behind_turn(task));
     };
-    pair->say("told");
+    pair->send("told");
   }
   loop.settle();
   CHECK(order == std::vector<std::string>{"told", "told", "behind", "behind"});

@@ -53,7 +53,7 @@ struct TlsBench {
     while (!client.channel.output().empty() || !visit.remote->sent.empty()) {
       const std::string question = std::exchange(client.channel.output(), {});
       for (std::size_t at = 0; at < question.size(); at += std::min(step, question.size())) {
-        visit.remote->says(std::string_view(question).substr(at, step));
+        visit.remote->sends(std::string_view(question).substr(at, step));
       }
       client.hear(std::exchange(visit.remote->sent, {}));
     }
@@ -95,7 +95,7 @@ TEST_CASE("a session hears decrypted bytes, and its answers are encrypted") {
 TEST_CASE("a client without TLS reads a sentence of its protocol") {
   TlsBench bench;
   const auto visit = bench.accepts();
-  visit->remote->says("PING\r\n");
+  visit->remote->sends("PING\r\n");
   CHECK(visit->remote->sent == "-ERR needs TLS\r\n");
   CHECK(visit->remote->finished);
   CHECK(visit->handler.heard.empty());
@@ -108,7 +108,7 @@ TEST_CASE("while TLS is turned on, both kinds of clients are served") {
   TlsBench bench(true);
   const auto plain = bench.accepts();
   plain->connection->write("greeting ");
-  plain->remote->says("PING\r\n");
+  plain->remote->sends("PING\r\n");
   CHECK(plain->handler.heard == "PING\r\n");
   plain->connection->write("+PONG\r\n");
   plain->connection->flush();
@@ -175,14 +175,14 @@ TEST_CASE("handshakes are bounded in time, number and size") {
   const auto third = bench.accepts();
   CHECK(first->handler.breaks == 1);  // the oldest makes room
   CHECK(second->handler.breaks == 0);
-  second->remote->says("\x16\x03");
+  second->remote->sends("\x16\x03");
   std::this_thread::sleep_for(milliseconds(60));
   bench.io.poll();
   CHECK(second->handler.breaks == 1);
   CHECK(third->handler.breaks == 1);
   CHECK(second->remote->closed);
   const auto long_hello = bench.accepts();
-  long_hello->remote->says(std::string("\x16\x03\x01\x40\x00\x01\x01\x00\x00", 9));
+  long_hello->remote->sends(std::string("\x16\x03\x01\x40\x00\x01\x01\x00\x00", 9));
   CHECK(long_hello->remote->finished);
   CHECK_MESSAGE(bench.log.text().contains("too long") == false, "one line a second");
   CHECK(bench.rejected() == 4);
@@ -217,10 +217,10 @@ TEST_CASE("a node that dials hands the connection on after the handshake") {
   dialed->start(dialer);
   End server{tls::Channel::accept(bench.rules->context), {}};
   server.hear(std::exchange(remote->sent, {}));
-  remote->says(std::exchange(server.channel.output(), {}));
+  remote->sends(std::exchange(server.channel.output(), {}));
   server.hear(std::exchange(remote->sent, {}));
   server.channel.write("welcome");
-  remote->says(std::exchange(server.channel.output(), {}));
+  remote->sends(std::exchange(server.channel.output(), {}));
   CHECK(session.heard == "welcome");
 }
 

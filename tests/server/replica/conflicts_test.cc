@@ -160,11 +160,11 @@ TEST_CASE("increments that text hides are one line for each node that added, wit
 TEST_CASE("a sum that leaves the range is reported, by the same name everywhere") {
   TestGroup a(1);
   TestGroup b(2);
-  constexpr std::int64_t most = std::numeric_limits<std::int64_t>::max();
-  a.run(incr("n", most));
+  constexpr std::int64_t max = std::numeric_limits<std::int64_t>::max();
+  a.run(incr("n", max));
   b.run(incr("n", 5));
-  a.run(hash_incr("h", "f", -most));
-  b.run(hash_incr("h", "f", -most));
+  a.run(hash_incr("h", "f", -max));
+  b.run(hash_incr("h", "f", -max));
   exchange(a, b);
   CHECK(ids(a) == ids(b));
   for (TestGroup* at : {&a, &b}) {
@@ -174,7 +174,7 @@ TEST_CASE("a sum that leaves the range is reported, by the same name everywhere"
       CHECK(line.lost.dot.origin == b->self());
       CHECK(line.won.dot.origin == a->self());
       CHECK(line.won.preview == std::to_string(line.type() == ObjectType::string
-                                                   ? most
+                                                   ? max
                                                    : std::numeric_limits<std::int64_t>::min()));
     }
   }

@@ -182,17 +182,17 @@ TEST_CASE("a counter that is changed where it lies is what its cells would be, a
 }
 
 TEST_CASE("an increment of a sum beyond 64 bits answers what is read then") {
-  constexpr std::int64_t most = INT64_MAX;
+  constexpr std::int64_t max = INT64_MAX;
   TestGroup a(1);
   TestGroup b(2);
-  a.run({set("n", std::to_string(most - 10)), hash_set("h", {"f", std::to_string(most - 10)})});
+  a.run({set("n", std::to_string(max - 10)), hash_set("h", {"f", std::to_string(max - 10)})});
   b.pull_from(a);
   for (TestGroup* group : {&a, &b}) {
-    CHECK(group->number(incr("n", 10)) == most);
-    CHECK(group->number(hash_incr("h", "f", 10)) == most);
+    CHECK(group->number(incr("n", 10)) == max);
+    CHECK(group->number(hash_incr("h", "f", 10)) == max);
   }
   a.pull_from(b);
-  for (const auto& [delta, left] : {std::pair(-5, most), std::pair(-8, most - 3)}) {
+  for (const auto& [delta, left] : {std::pair(-5, max), std::pair(-8, max - 3)}) {
     CHECK(a.number(incr("n", delta)) == left);
     CHECK(a.text(get("n")) == std::to_string(left));
     CHECK(a.number(hash_incr("h", "f", delta)) == left);

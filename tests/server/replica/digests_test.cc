@@ -53,9 +53,9 @@ void add_with_keys(TestCluster& cluster, const std::string& name, int keys) {
 }
 
 // Returns how many jobs there were.
-std::size_t run_snapshot_jobs(TestCluster& cluster, std::size_t most = 100) {
+std::size_t run_snapshot_jobs(TestCluster& cluster, std::size_t max = 100) {
   std::size_t jobs = 0;
-  for (; !cluster.snapshot_jobs.empty() && jobs < most; ++jobs) {
+  for (; !cluster.snapshot_jobs.empty() && jobs < max; ++jobs) {
     cluster.run_snapshot_job();
   }
   return jobs;

@@ -244,8 +244,8 @@ TEST_CASE_FIXTURE(WrittenHashes, "a corrupt key row is an error, until a whole k
 TEST_CASE_FIXTURE(WrittenHashes, "random changes read back the same in every form") {
   std::mt19937 random(4);
   const auto one_of = [&](unsigned count) { return std::to_string(random() % count); };
-  const auto or_zero = [&](unsigned most) {
-    return static_cast<unsigned>(random() % 2 * (random() % most));
+  const auto or_zero = [&](unsigned max) {
+    return static_cast<unsigned>(random() % 2 * (random() % max));
   };
   const auto any_key = [&] {
     std::string key = prefix(one_of(4));

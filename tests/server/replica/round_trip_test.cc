@@ -9,7 +9,7 @@ TEST_CASE("a round trip leaves out the time that the peer has held the heartbeat
   RoundTrip a;
   RoundTrip b;  // its clock is 5 s ahead
   CHECK(b.heard(a.echo(1'000'000), 6'040'000) == std::nullopt);
-  CHECK(b.least_us() == std::nullopt);
+  CHECK(b.min_us() == std::nullopt);
   CHECK(a.heard(b.echo(6'070'000), 1'110'000) == 80'000);
   CHECK(b.heard(a.echo(1'200'000), 6'240'000) == 80'000);
 }
@@ -21,9 +21,9 @@ TEST_CASE("a few late heartbeats do not lengthen the round trip, but a slower li
   for (int i = 0; i < 15; ++i) {
     measure(80'000);
   }
-  CHECK(trip.least_us() == 300);
+  CHECK(trip.min_us() == 300);
   measure(80'000);
-  CHECK(trip.least_us() == 80'000);
+  CHECK(trip.min_us() == 80'000);
 }
 
 TEST_CASE("an impossible echo gives no round trip that is longer than the time since") {

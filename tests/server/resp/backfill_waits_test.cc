@@ -23,57 +23,57 @@ struct LargeSortedSet {
 TEST_CASE_FIXTURE(LargeSortedSet, "others write a sorted set while a command waits for its index") {
   std::string_view wanted;
   SUBCASE("a read") {
-    reader.says("ZRANGE z 0 0");
+    reader.sends("ZRANGE z 0 0");
     wanted = "['new']";
   }
   SUBCASE("a blocking pop") {
-    reader.says("BZPOPMIN z 0");
+    reader.sends("BZPOPMIN z 0");
     wanted = "['z', 'new', '0']";
   }
   SUBCASE("a script") {
-    reader.says("EVAL return{redis.call('INCR','n'),redis.call('ZPOPMIN','z')} 0");
+    reader.sends("EVAL return{redis.call('INCR','n'),redis.call('ZPOPMIN','z')} 0");
     wanted = "[1, ['new', '0']]";
   }
   SUBCASE("a transaction") {
-    reader.says_at_once({"MULTI", "INCR n", "ZPOPMIN z"}).hears();
-    reader.says("EXEC");
+    reader.sends_at_once({"MULTI", "INCR n", "ZPOPMIN z"}).hears();
+    reader.sends("EXEC");
     wanted = "[1, ['new', '0']]";
   }
   CHECK(reader.has_heard().empty());
-  CHECK(other.says("ZADD z 0 new").has_heard() == "1");
-  CHECK(other.says("GET n").has_heard() == "nil");
-  CHECK(other.says("CLIENT UNBLOCK " + reader.id()).has_heard() == "0");  // it is not in line
+  CHECK(other.sends("ZADD z 0 new").has_heard() == "1");
+  CHECK(other.sends("GET n").has_heard() == "nil");
+  CHECK(other.sends("CLIENT UNBLOCK " + reader.id()).has_heard() == "0");  // it is not in line
   CHECK(reader.hears() == wanted);
   CHECK(long_commands == 0);
 }
 
 TEST_CASE_FIXTURE(LargeSortedSet, "a write during the backfill of an EXEC counts for WATCH") {
-  reader.says_at_once({"WATCH z", "MULTI", "PUBLISH news x", "ZPOPMIN z"}).hears();
+  reader.sends_at_once({"WATCH z", "MULTI", "PUBLISH news x", "ZPOPMIN z"}).hears();
   Guest subscriber(redis);
-  subscriber.says("SUBSCRIBE news").hears();
-  reader.says("EXEC");
-  other.says("ZADD z 0 new");
+  subscriber.sends("SUBSCRIBE news").hears();
+  reader.sends("EXEC");
+  other.sends("ZADD z 0 new");
   CHECK(reader.hears() == "nil");
   CHECK(subscriber.hears().empty());
 }
 
 TEST_CASE_FIXTURE(LargeSortedSet, "a blocking pop waits on if its key goes during the backfill") {
-  reader.says("BZPOPMIN z 0");
-  CHECK(other.says("DEL z").has_heard() == "1");
+  reader.sends("BZPOPMIN z 0");
+  CHECK(other.sends("DEL z").has_heard() == "1");
   CHECK(reader.hears().empty());
-  other.says("ZADD z 7 late");
+  other.sends("ZADD z 7 late");
   CHECK(reader.hears() == "['z', 'late', '7']");
 }
 
 TEST_CASE_FIXTURE(LargeSortedSet, "a client in line gets its element after the backfill") {
-  CHECK(reader.says("BZPOPMAX copy 0").hears().empty());
+  CHECK(reader.sends("BZPOPMAX copy 0").hears().empty());
   CHECK(redis.ask("COPY z copy") == "1");
   CHECK(reader.hears() == "['copy', '3000', '3000']");
 }
 
 TEST_CASE_FIXTURE(LargeSortedSet, "an EXEC that cannot run twice builds the index itself") {
-  reader.says_at_once({"MULTI", "CLIENT SETNAME x", "ZRANGE z 0 0"}).hears();
-  CHECK(reader.says("EXEC").has_heard() == "[OK, ['1']]");
+  reader.sends_at_once({"MULTI", "CLIENT SETNAME x", "ZRANGE z 0 0"}).hears();
+  CHECK(reader.sends("EXEC").has_heard() == "[OK, ['1']]");
 }
 
 TEST_CASE("a command that has to pass very many removed elements is a long one") {

@@ -17,7 +17,7 @@ std::string times(std::size_t count, std::string_view text) {
 struct Line {
   explicit Line(const resp::Options& options = {}) : redis({}, options) {}
 
-  std::string says(std::string_view bytes, std::size_t piece = std::string::npos) {
+  std::string sends(std::string_view bytes, std::size_t piece = std::string::npos) {
     while (!bytes.empty()) {
       redis.session.received(bytes.substr(0, piece));
       bytes.remove_prefix(std::min(piece, bytes.size()));
@@ -49,7 +49,7 @@ struct Line {
 void check_breaks(std::string_view bytes, std::string_view error) {
   Line line;
   CAPTURE(bytes.substr(0, 40));
-  CHECK(line.says(std::string(bytes) + "*1\r\n$4\r\nPING\r\n") ==
+  CHECK(line.sends(std::string(bytes) + "*1\r\n$4\r\nPING\r\n") ==
         "-" + std::string(error) + "\r\n");
   CHECK(line.closed());
   CHECK(line.redis.session.protocol_error() == resp::ProtocolError::malformed);
@@ -60,7 +60,7 @@ void check_breaks(std::string_view bytes, std::string_view error) {
 
 TEST_CASE("row 1: empty requests are ignored silently") {
   Line line;
-  CHECK(line.says("*-1\r\n*-10\r\n*0\r\n*1\r\n$4\r\nPING\r\n") == "+PONG\r\n");
+  CHECK(line.sends("*-1\r\n*-10\r\n*0\r\n*1\r\n$4\r\nPING\r\n") == "+PONG\r\n");
 }
 
 TEST_CASE("rows 2, 3, 5, 7, 11, 13: broken framing is named in Redis's words, and closes") {
@@ -85,27 +85,27 @@ TEST_CASE("rows 2, 3, 5, 7, 11, 13: broken framing is named in Redis's words, an
 
 TEST_CASE("row 6: a length that is only announced takes no memory") {
   Line line;
-  CHECK(line.says("*2\r\n$4\r\nECHO\r\n$536870912\r\n").empty());
+  CHECK(line.sends("*2\r\n$4\r\nECHO\r\n$536870912\r\n").empty());
   CHECK(line.holds_little());
-  CHECK(line.says("*1048576\r\n").empty());
+  CHECK(line.sends("*1048576\r\n").empty());
   CHECK(line.holds_little());
 }
 
 TEST_CASE("row 9: an array with LF alone is never whole") {
   Line line;
-  CHECK(line.says("*1\n$4\nPING\n").empty());
+  CHECK(line.sends("*1\n$4\nPING\n").empty());
   CHECK_FALSE(line.closed());
 }
 
 TEST_CASE("row 10: inline requests, blank lines among them") {
   Line line;
-  CHECK(line.says("\r\n\n   \nPING\nPING\r\n") == "+PONG\r\n+PONG\r\n");
+  CHECK(line.sends("\r\n\n   \nPING\nPING\r\n") == "+PONG\r\n+PONG\r\n");
 }
 
 TEST_CASE("row 15: HTTP ends the connection before a later line runs") {
   for (const char* first : {"GET / HTTP/1.1\r\n", "POST / HTTP/1.1\r\n", ""}) {
     Line line;
-    const std::string reply = line.says(std::string(first) + "Host: x\r\n\r\nSET k v\r\n");
+    const std::string reply = line.sends(std::string(first) + "Host: x\r\n\r\nSET k v\r\n");
     CAPTURE(reply);
     CHECK(line.closed());
     CHECK(line.redis.session.protocol_error() == resp::ProtocolError::http);
@@ -116,7 +116,7 @@ TEST_CASE("row 15: HTTP ends the connection before a later line runs") {
 
 TEST_CASE("row 15: TLS is seen at once, instead of both sides waiting for each other") {
   Line line;
-  CHECK(line.says(std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11)).empty());
+  CHECK(line.sends(std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11)).empty());
   CHECK(line.closed());
   CHECK(line.redis.session.protocol_error() == resp::ProtocolError::tls);
 }
@@ -126,7 +126,7 @@ TEST_CASE("row 17: reply types sent as requests are unknown commands") {
   for (const char* bytes :
        {"+OK", "-ERR", "%1", "_", ",1.5", "(123", "=", "~", ">", "|", ":1", "$3"}) {
     CAPTURE(bytes);
-    CHECK(line.says(std::string(bytes) + "\r\n") ==
+    CHECK(line.sends(std::string(bytes) + "\r\n") ==
           "-ERR unknown command '" + std::string(bytes) + "', with args beginning with: \r\n");
   }
 }
@@ -137,12 +137,12 @@ TEST_CASE("row 18: a request split anywhere is answered as if it came in one pie
       request({"HELLO", "3"}) + request({"HSET", "h", "f", "1"}) + request({"HGETALL", "h"}) +
       "ECHO \"a b\"\r\n*0\r\n" + request({"MULTI"}) + request({"INCR", "n"}) + request({"EXEC"}) +
       request({"NOSUCH", "x"}) + request({"PING"});
-  const std::string whole = Line().says(script);
-  CHECK(Line().says(script, 1) == whole);
+  const std::string whole = Line().sends(script);
+  CHECK(Line().sends(script, 1) == whole);
   for (std::size_t at = 1; at < script.size(); ++at) {
     Line line;
-    std::string reply = line.says(std::string_view(script).substr(0, at));
-    reply += line.says(std::string_view(script).substr(at));
+    std::string reply = line.sends(std::string_view(script).substr(0, at));
+    reply += line.sends(std::string_view(script).substr(at));
     REQUIRE_MESSAGE(reply == whole, "split at ", at);
   }
 }
@@ -150,7 +150,7 @@ TEST_CASE("row 18: a request split anywhere is answered as if it came in one pie
 TEST_CASE(
     "row 22: replies that nobody takes yet fill the tick, and the rest of the pipeline waits") {
   Line line;
-  line.says(request({"SET", "big", std::string(1u << 20, 'b')}));
+  line.sends(request({"SET", "big", std::string(1u << 20, 'b')}));
   line.redis.session.received(times(1000, "GET big\r\n"));
   CHECK(line.redis.session.is_blocked());
   CHECK(line.redis.session.output().size() < (3u << 20));
@@ -177,21 +177,21 @@ TEST_CASE("row 23: in a long pipeline of good and bad commands every reply has i
                "-ERR wrong number of arguments for 'get' command\r\n" +
                "-ERR value is not an integer or out of range\r\n" + echo;
   }
-  CHECK(line.says(requests) == replies);
+  CHECK(line.sends(requests) == replies);
 }
 
 TEST_CASE("row 25: HELLO refuses versions and names there are not") {
   Line line;
-  CHECK(line.says("HELLO 4\r\n") == "-NOPROTO unsupported protocol version\r\n");
-  CHECK(line.says("HELLO abc\r\n") ==
+  CHECK(line.sends("HELLO 4\r\n") == "-NOPROTO unsupported protocol version\r\n");
+  CHECK(line.sends("HELLO abc\r\n") ==
         "-ERR Protocol version is not an integer or out of range\r\n");
-  CHECK(line.says("HELLO 3 SETNAME \"a b\"\r\n").starts_with("-ERR Client names cannot contain"));
-  CHECK(line.says("GET k\r\n") == "$-1\r\n");  // the protocol version has not changed
+  CHECK(line.sends("HELLO 3 SETNAME \"a b\"\r\n").starts_with("-ERR Client names cannot contain"));
+  CHECK(line.sends("GET k\r\n") == "$-1\r\n");  // the protocol version has not changed
 }
 
 TEST_CASE("row 26: a switch of the version in a pipeline holds for what comes behind it") {
   Line line;
-  const std::string reply = line.says("GET k\r\nHELLO 3\r\nGET k\r\nHELLO 2\r\nGET k\r\n");
+  const std::string reply = line.sends("GET k\r\nHELLO 3\r\nGET k\r\nHELLO 2\r\nGET k\r\n");
   CHECK(reply.starts_with("$-1\r\n%7\r\n"));
   CHECK(reply.find("_\r\n*14\r\n") != std::string::npos);
   CHECK(reply.ends_with("$-1\r\n"));
@@ -201,12 +201,13 @@ TEST_CASE("row 26: a switch of the version in a pipeline holds for what comes be
 
 TEST_CASE("row 27: the name of an unknown command cannot split or swell the reply") {
   Line line;
-  CHECK(line.says("*1\r\n$0\r\n\r\n") == "-ERR unknown command '', with args beginning with: \r\n");
-  CHECK(line.says(request({"a\r\n+OK\r\n", "b\r\nc"})) ==
+  CHECK(line.sends("*1\r\n$0\r\n\r\n") ==
+        "-ERR unknown command '', with args beginning with: \r\n");
+  CHECK(line.sends(request({"a\r\n+OK\r\n", "b\r\nc"})) ==
         "-ERR unknown command 'a  +OK  ', with args beginning with: 'b  c' \r\n");
-  CHECK(line.says(request({std::string(300, 'x')})) ==
+  CHECK(line.sends(request({std::string(300, 'x')})) ==
         "-ERR unknown command '" + std::string(128, 'x') + "', with args beginning with: \r\n");
-  CHECK(line.says(request({"NOSUCH", std::string(1'000'000, 'y')})).size() < 300);
+  CHECK(line.sends(request({"NOSUCH", std::string(1'000'000, 'y')})).size() < 300);
 }
 
 TEST_CASE("row 29: keys and values are bytes, and come back as they were") {
@@ -239,19 +240,19 @@ TEST_CASE("row 30: what is too long is refused by its limit, and nothing of it i
         Words{"ZUNIONSTORE", "z", "2", "a", key}, Words{"HINCRBYFLOAT", key, "f", "1"},
         Words{"WATCH", key}, Words{"EXPIRE", key, "1"}}) {
     CAPTURE(command[0]);
-    CHECK(line.says(request(command)) == refusal);
+    CHECK(line.sends(request(command)) == refusal);
   }
-  CHECK(line.says("MULTI\r\n" + request({"SET", key, "v"}) + "EXEC\r\n") ==
+  CHECK(line.sends("MULTI\r\n" + request({"SET", key, "v"}) + "EXEC\r\n") ==
         "+OK\r\n" + refusal + "-EXECABORT Transaction discarded because of previous errors.\r\n");
-  CHECK(line.says(request({"SET", "a", std::string((1u << 20) + 1, 'v')})) ==
+  CHECK(line.sends(request({"SET", "a", std::string((1u << 20) + 1, 'v')})) ==
         "-ERR an argument of 1048577 bytes is over the limit of 1048576\r\n");
-  line.says(request({"SET", "a", std::string(1u << 20, 'v')}));
-  CHECK(line.says(request({"APPEND", "a", "v"})) ==
+  line.sends(request({"SET", "a", std::string(1u << 20, 'v')}));
+  CHECK(line.sends(request({"APPEND", "a", "v"})) ==
         "-ERR the value would have 1048577 bytes; the limit is 1048576 (--max-value)\r\n");
-  CHECK(line.says("STRLEN a\r\n") == ":1048576\r\n");
+  CHECK(line.sends("STRLEN a\r\n") == ":1048576\r\n");
   CHECK(
-      line.says(request({"SADD", "s", std::string((1u << 20) + 1, 'e')})).starts_with("-ERR an "));
-  CHECK(line.says("DEL a\r\nDBSIZE\r\n") == ":1\r\n:0\r\n");
+      line.sends(request({"SADD", "s", std::string((1u << 20) + 1, 'e')})).starts_with("-ERR an "));
+  CHECK(line.sends("DEL a\r\nDBSIZE\r\n") == ":1\r\n:0\r\n");
   CHECK_FALSE(line.closed());
 }
 
@@ -260,8 +261,8 @@ TEST_CASE("row 30: what is too long is not answered where replies are turned off
   options.max_value_bytes = 1000;
   Line line(options);
   const std::string large = request({"ECHO", std::string(2000, 'v')});
-  CHECK(line.says("CLIENT REPLY SKIP\r\n" + large + "PING\r\n") == "+PONG\r\n");
-  CHECK(line.says("CLIENT REPLY OFF\r\n" + large + "CLIENT REPLY ON\r\n") == "+OK\r\n");
+  CHECK(line.sends("CLIENT REPLY SKIP\r\n" + large + "PING\r\n") == "+PONG\r\n");
+  CHECK(line.sends("CLIENT REPLY OFF\r\n" + large + "CLIENT REPLY ON\r\n") == "+OK\r\n");
 }
 
 TEST_CASE("row 31: counters refuse what is no integer and what leaves 64 bits") {
@@ -392,16 +393,16 @@ TEST_CASE("row 46: a transaction holds so many commands and bytes, and no more")
       "-ERR the transaction is too large: it may hold 100 commands and 1048576 bytes\r\n";
   const std::string abort = "-EXECABORT Transaction discarded because of previous errors.\r\n";
   SUBCASE("commands") {
-    const std::string reply = line.says("MULTI\r\n" + times(101, "INCR n\r\n") + "EXEC\r\n");
+    const std::string reply = line.sends("MULTI\r\n" + times(101, "INCR n\r\n") + "EXEC\r\n");
     CHECK(reply == "+OK\r\n" + times(100, "+QUEUED\r\n") + refusal + abort);
   }
   SUBCASE("bytes") {
     const std::string large = request({"SET", "k", std::string(600'000, 'v')});
-    CHECK(line.says("MULTI\r\n" + large + large) == "+OK\r\n+QUEUED\r\n" + refusal);
+    CHECK(line.sends("MULTI\r\n" + large + large) == "+OK\r\n+QUEUED\r\n" + refusal);
     CHECK(line.redis.session.memory_bytes() < (3u << 20));
-    CHECK(line.says("EXEC\r\n") == abort);
+    CHECK(line.sends("EXEC\r\n") == abort);
   }
-  CHECK(line.says("DBSIZE\r\n") == ":0\r\n");
+  CHECK(line.sends("DBSIZE\r\n") == ":0\r\n");
 }
 
 TEST_CASE("row 47: who listens in RESP2 may ask for little else") {

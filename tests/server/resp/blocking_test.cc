@@ -26,10 +26,10 @@ TEST_CASE("blocked clients are served in order, before the next command runs") {
   TestServer redis;
   Guest one(redis);
   Guest two(redis);
-  CHECK(one.says("BLPOP k l 0").hears().empty());
-  CHECK(two.says("BRPOP l 0").says("PING").hears().empty());
+  CHECK(one.sends("BLPOP k l 0").hears().empty());
+  CHECK(two.sends("BRPOP l 0").sends("PING").hears().empty());
   Guest three(redis);
-  CHECK(three.says("RPUSH l a b c").says("LLEN l").hears() == "3 1");
+  CHECK(three.sends("RPUSH l a b c").sends("LLEN l").hears() == "3 1");
   CHECK(one.hears() == "['l', 'a']");
   CHECK(two.hears() == "['l', 'c'] PONG");
 }
@@ -42,19 +42,19 @@ TEST_CASE("one that waits is served by every command that brings an element") {
     CAPTURE(line);
     redis.ask("DEL other");
     redis.ask("RPUSH other x");
-    CHECK(one.says("BLPOP l 0").hears().empty());
+    CHECK(one.sends("BLPOP l 0").hears().empty());
     (void)redis.ask(line);
     CHECK(one.hears() == "['l', 'x']");
   }
-  CHECK(one.says("BZPOPMIN l 0").hears().empty());
+  CHECK(one.sends("BZPOPMIN l 0").hears().empty());
   CHECK(redis.ask("RPUSH l x") == "1");  // BZPOPMIN does not take from a list
   CHECK(one.hears().empty());
   CHECK(redis.ask("DEL l") == "1");
   CHECK(redis.ask("ZADD l 5 m") == "1");
   CHECK(one.hears() == "['l', 'm', '5']");
-  CHECK(one.says("BLMOVE l m LEFT LEFT 0").hears().empty());
+  CHECK(one.sends("BLMOVE l m LEFT LEFT 0").hears().empty());
   Guest two(redis);
-  CHECK(two.says("BLPOP m 0").hears().empty());
+  CHECK(two.sends("BLPOP m 0").hears().empty());
   CHECK(redis.ask("RPUSH l job") == "1");
   CHECK(one.hears() == "'job'");
   CHECK(two.hears() == "['m', 'job']");
@@ -69,7 +69,7 @@ TEST_CASE("a wait whose time is over at once does not run the commands before it
     TestServer redis;
     Guest one(redis);
     redis.backend.us_per_look = us;
-    one.says_at_once({"INCR n", "BLPOP l 0.01", "INCR n"});
+    one.sends_at_once({"INCR n", "BLPOP l 0.01", "INCR n"});
     redis.backend.us_per_look = 0;
     std::string heard;
     for (int turn = 0; turn < 2; ++turn) {  // after a slow command the wait begins in the next tick
@@ -85,16 +85,16 @@ TEST_CASE("a wait whose time is over at once does not run the commands before it
 TEST_CASE("waiting ends with its time, and when somebody ends it") {
   TestServer redis;
   Guest one(redis);
-  CHECK(one.says("BLPOP l 0.5").hears().empty());
+  CHECK(one.sends("BLPOP l 0.5").hears().empty());
   redis.backend.pass_ms(400);
   CHECK(one.hears().empty());
   redis.backend.pass_ms(200);
   CHECK(one.hears() == "nil");
-  CHECK(one.says("BLPOP l 0").hears().empty());
+  CHECK(one.sends("BLPOP l 0").hears().empty());
   CHECK(redis.ask("CLIENT UNBLOCK " + one.id()) == "1");
   CHECK(one.hears() == "nil");
   CHECK(redis.ask("CLIENT UNBLOCK " + one.id()) == "0");
-  CHECK(one.says("BLPOP l 0").hears().empty());
+  CHECK(one.sends("BLPOP l 0").hears().empty());
   CHECK(redis.ask("CLIENT UNBLOCK " + one.id() + " ERROR") == "1");
   CHECK(one.hears() == "-UNBLOCKED client unblocked via CLIENT UNBLOCK");
   for (const char* timeout : {"-1", "inf", "1e300"}) {
@@ -107,8 +107,8 @@ TEST_CASE("a disconnected client gets no element") {
   TestServer redis;
   Guest one(redis);
   Guest two(redis);
-  CHECK(one.says("BLPOP l 0").hears().empty());
-  CHECK(two.says("BLPOP l 0").hears().empty());
+  CHECK(one.sends("BLPOP l 0").hears().empty());
+  CHECK(two.sends("BLPOP l 0").hears().empty());
   one.goes();
   CHECK(redis.ask("RPUSH l x") == "1");
   CHECK(two.hears() == "['l', 'x']");

@@ -137,8 +137,8 @@ TEST_CASE("a script whose keys only the disk has is unwound, and nothing of that
       request({"EVAL", "redis.call('INCR', 'n') return redis.call('GET', 'a')", "1", "n"}));
   CHECK(client->is_blocked());
   CHECK(said(*client).empty());
-  constexpr int most_reads = 40;  // this disk stays cold, so the script stops each time
-  for (int i = 0; i < most_reads && client->is_blocked(); ++i) {
+  constexpr int max_reads = 40;  // this disk stays cold, so the script stops each time
+  for (int i = 0; i < max_reads && client->is_blocked(); ++i) {
     node.read_disk();
   }
   CHECK(said(*client) == "'1'");

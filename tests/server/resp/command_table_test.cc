@@ -73,15 +73,15 @@ TEST_CASE("names are unique, in lower case, and a subcommand's begins with its c
 TEST_CASE("the facts of one command agree with each other") {
   for_each_command([](const CommandInfo& facts, const CommandInfo* container) {
     CAPTURE(facts.name);
-    const int least_parts = facts.arity < 0 ? -facts.arity : facts.arity;
-    CHECK(least_parts >= (container == nullptr ? 1 : 2));
+    const int min_parts = facts.arity < 0 ? -facts.arity : facts.arity;
+    CHECK(min_parts >= (container == nullptr ? 1 : 2));
     CHECK_FALSE((facts.has(flag::write) && facts.has(flag::readonly)));
     CHECK((!facts.has(flag::denyoom) || facts.has(flag::write)));
     CHECK((facts.keys.first == 0) == (facts.keys.last == 0));
     CHECK((facts.keys.first == 0) == (facts.keys.step == 0));
     const bool may_have_none = facts.name == "sunsubscribe";
-    CHECK((facts.keys.first < least_parts || may_have_none));
-    CHECK(facts.keys.last < least_parts);
+    CHECK((facts.keys.first < min_parts || may_have_none));
+    CHECK(facts.keys.last < min_parts);
     CHECK_FALSE(facts.summary.empty());
     CHECK_FALSE(facts.summary.ends_with('.'));
     CHECK((facts.group == Group::starling || facts.since <= "7.0.15" || facts.since >= "7.2"));

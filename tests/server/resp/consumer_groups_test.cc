@@ -132,7 +132,7 @@ TEST_CASE("a reader of a group does not disturb WATCH") {
   Guest other(redis);
   const auto reads = [&](std::string_view line) {
     redis.ask("WATCH s");
-    CHECK(other.says(line).hears() != "");
+    CHECK(other.sends(line).hears() != "");
     redis.ask("MULTI");
     redis.ask("PING");
     return redis.ask("EXEC");
@@ -149,8 +149,8 @@ TEST_CASE("a consumer waits for entries, and learns that its group is gone") {
   Guest one(redis);
   Guest two(redis);
   const std::string read = "XREADGROUP GROUP g a BLOCK 0 STREAMS s >";
-  CHECK(one.says(read).hears().empty());
-  CHECK(two.says(read).hears().empty());
+  CHECK(one.sends(read).hears().empty());
+  CHECK(two.sends(read).hears().empty());
   CHECK(redis.ask("XADD s 1-0 f 1") == "'1-0'");
   CHECK(one.hears() == "[['s', [['1-0', ['f', '1']]]]]");
   CHECK(two.hears().empty());
@@ -160,7 +160,7 @@ TEST_CASE("a consumer waits for entries, and learns that its group is gone") {
     CAPTURE(line);
     redis.ask("DEL s");
     redis.ask("XGROUP CREATE s g $ MKSTREAM");
-    CHECK(one.says(read).hears().empty());
+    CHECK(one.sends(read).hears().empty());
     redis.ask(line);
     CHECK(one.hears() == "-UNBLOCKED the stream key no longer exists");
   }

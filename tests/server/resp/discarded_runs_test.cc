@@ -66,7 +66,7 @@ TEST_CASE_FIXTURE(DiscardingServer,
 
 TEST_CASE_FIXTURE(DiscardingServer, "a function whose session ends leaves its library unchanged") {
   Guest client(*this);
-  client.says("FCALL count 0 1e12");
+  client.sends("FCALL count 0 1e12");
   server.resume();
   REQUIRE(client.session().runs_long_command());
   client.goes();
@@ -82,7 +82,7 @@ TEST_CASE_FIXTURE(DiscardingServer, "a script that runs again draws the same ran
 
 TEST_CASE_FIXTURE(DiscardingServer, "a refused EXEC has no effect") {
   Guest subscriber(*this);
-  subscriber.says("SUBSCRIBE news").hears();
+  subscriber.sends("SUBSCRIBE news").hears();
   REQUIRE(ask("FCALL count 0") == "1");
   const auto settings = [&] {
     return ask("CLIENT GETNAME") + ask("CONFIG GET slowlog-max-len") + ask("CLIENT GETREDIR");
@@ -110,11 +110,11 @@ TEST_CASE_FIXTURE(DiscardingServer, "a refused EXEC has no effect") {
 
 TEST_CASE_FIXTURE(DiscardingServer, "one kill ends an EXEC during its dry run") {
   Guest client(*this);
-  client.says_at_once({"MULTI", "CLIENT SETNAME x", "FCALL count 0 1e12", "EXEC"});
+  client.sends_at_once({"MULTI", "CLIENT SETNAME x", "FCALL count 0 1e12", "EXEC"});
   server.resume();
   CHECK(ask("SCRIPT KILL") == "OK");
   CHECK(client.hears().contains("-ERR Script killed by user"));
-  CHECK(client.says("CLIENT GETNAME").hears() == "nil");
+  CHECK(client.sends("CLIENT GETNAME").hears() == "nil");
 }
 
 }  // namespace

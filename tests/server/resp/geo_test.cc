@@ -42,9 +42,9 @@ TEST_CASE("a search finds what lies in a circle or a box, the nearest first") {
 
 TEST_CASE("the cells around an area hold every place in it") {
   std::uint64_t state = 1;
-  const auto random = [&](double most) {
+  const auto random = [&](double max) {
     state = state * 6364136223846793005U + 1442695040888963407U;
-    return (static_cast<double>(state >> 11U) * 0x1p-53 * 2 - 1) * most;
+    return (static_cast<double>(state >> 11U) * 0x1p-53 * 2 - 1) * max;
   };
   std::size_t inside = 0;
   for (int i = 0; i < 20'000; ++i) {

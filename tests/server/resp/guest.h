@@ -17,9 +17,9 @@ class Guest {
   explicit Guest(TestServer& redis)
       : redis_(redis), session_(std::make_unique<resp::Session>(redis.server, "guest", "server")) {}
 
-  Guest& says(std::string_view line) { return says_at_once({line}); }
+  Guest& sends(std::string_view line) { return sends_at_once({line}); }
   // Sends several commands in one piece, like a pipeline.
-  Guest& says_at_once(std::initializer_list<std::string_view> lines) {
+  Guest& sends_at_once(std::initializer_list<std::string_view> lines) {
     std::string bytes;
     for (const std::string_view line : lines) {
       bytes += request(words(line));

@@ -24,9 +24,9 @@ TEST_CASE("while a script takes long others read, and nobody writes") {
       {"EVAL", "redis.call('SET', 'k', 'after') for i = 1, 1e7 do end return 'done'", "0"}));
   REQUIRE(script.session().runs_long_command());
   redis.server.resume();  // its first turn
-  CHECK(reader.says("GET k").has_heard() == "'before'");
-  CHECK(writer.says("APPEND k !").has_heard().empty());
-  CHECK(reader.says("EVALSHA x 0").has_heard().empty());
+  CHECK(reader.sends("GET k").has_heard() == "'before'");
+  CHECK(writer.sends("APPEND k !").has_heard().empty());
+  CHECK(reader.sends("EVALSHA x 0").has_heard().empty());
   CHECK(script.hears() == "'done'");
   CHECK(writer.hears() == "6");
   CHECK(redis.ask("GET k") == "'after!'");
@@ -48,14 +48,14 @@ TEST_CASE("a long script does not starve behind other long commands") {
   Guest before(redis);
   Guest script(redis);
   Guest after(redis);
-  before.says("SMEMBERS big");
+  before.sends("SMEMBERS big");
   REQUIRE(before.session().runs_long_command());
   redis.backend.idle_ms(1);
   script.session().received(request(
       {"EVAL", "return #redis.call('SMEMBERS', 'big') + #redis.call('SMEMBERS', 'big')", "0"}));
   REQUIRE_FALSE(script.session().runs_long_command());  // it waits
   redis.backend.idle_ms(1);
-  after.says("SMEMBERS big");
+  after.sends("SMEMBERS big");
   CHECK_FALSE(after.session().runs_long_command());
   CHECK(before.hears().starts_with("["));
   CHECK(script.hears() == "18");
@@ -72,7 +72,7 @@ TEST_CASE("a long read does not begin between the start of a long script and its
                                      "return redis.call('LSET', 'list', -1, 'new')",
                                      "0"}));
   REQUIRE(script.session().runs_long_command());
-  reader.says("LRANGE list 0 -1");
+  reader.sends("LRANGE list 0 -1");
   CHECK_FALSE(reader.session().runs_long_command());
   CHECK(script.hears() == "OK");
   CHECK(reader.hears().ends_with("'h', 'new']"));
@@ -93,7 +93,7 @@ TEST_CASE("an EXEC whose script takes long has each of its other effects once") 
     CAPTURE(first);
     TestServer redis({}, with_turns());
     Guest subscriber(redis);
-    subscriber.says("SUBSCRIBE news").hears();
+    subscriber.sends("SUBSCRIBE news").hears();
     redis.backend.us_per_look = 100;
     redis.ask("MULTI");
     redis.ask(first);
@@ -105,7 +105,7 @@ TEST_CASE("an EXEC whose script takes long has each of its other effects once") 
     CHECK(redis.ask("EXEC").starts_with(first == "PING" ? "[PONG" : "[nil"));
     CHECK(subscriber.hears() == "['message', 'news', 'x']");
     CHECK(redis.ask("GET k") == "nil");
-    CHECK(Guest(redis).says("GET k").hears() == "'v'");
+    CHECK(Guest(redis).sends("GET k").hears() == "'v'");
     CHECK(redis.ask("INFO commandstats").contains("cmdstat_set:calls=1,"));
     CHECK(redis.ask("INFO errorstats").contains("errorstat_ERR:count=1\r"));
   }
@@ -121,18 +121,18 @@ TEST_CASE("a busy script can be killed if it has written nothing") {
   REQUIRE(script.session().runs_long_command());
   redis.server.resume();  // its first turn
   redis.backend.idle_ms(20);
-  CHECK(other.says("GET k").has_heard() ==
+  CHECK(other.sends("GET k").has_heard() ==
         "-BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.");
-  CHECK(other.says_at_once({"MULTI", "EXEC", "DISCARD"}).has_heard() ==
+  CHECK(other.sends_at_once({"MULTI", "EXEC", "DISCARD"}).has_heard() ==
         "OK -EXECABORT Transaction discarded because of: BUSY Redis is busy running a script. You "
         "can only call SCRIPT KILL or SHUTDOWN NOSAVE. -ERR DISCARD without MULTI");
-  CHECK(other.says("SCRIPT KILL").has_heard() == "OK");
+  CHECK(other.sends("SCRIPT KILL").has_heard() == "OK");
   CHECK(script.hears().starts_with("-ERR Script killed by user with SCRIPT KILL... script: "));
-  CHECK(other.says("SCRIPT KILL").has_heard() == "-NOTBUSY No scripts in execution right now.");
+  CHECK(other.sends("SCRIPT KILL").has_heard() == "-NOTBUSY No scripts in execution right now.");
 
   script.session().received(request({"EVAL", "redis.call('SET', 'k', 1) while true do end", "0"}));
   redis.server.resume();
-  CHECK(other.says("SCRIPT KILL").has_heard().starts_with("-UNKILLABLE "));
+  CHECK(other.sends("SCRIPT KILL").has_heard().starts_with("-UNKILLABLE "));
   script.goes();
   CHECK(redis.ask("GET k") == "nil");
 }

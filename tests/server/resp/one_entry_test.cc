@@ -24,26 +24,26 @@ struct Client {
   resp::Server server;
   resp::Session session;
 
-  void say(const std::string& bytes) {
+  void send(const std::string& bytes) {
     session.received(bytes);
     node.end_tick();
     (void)server.take_sessions_to_flush();
   }
   std::string ask(std::string_view line) {
     session.output().clear();
-    say(request(words(line)));
+    send(request(words(line)));
     return ReplyReader(session.output()).read();
   }
   void run(const Commands& commands, Manner manner) {
     std::string bytes = manner == Manner::transaction ? request({"MULTI"}) : "";
     for (const std::string_view command : commands) {
       if (manner == Manner::one_by_one) {
-        say(request(words(command)));
+        send(request(words(command)));
       } else {
         bytes += request(words(command));
       }
     }
-    say(bytes + (manner == Manner::transaction ? request({"EXEC"}) : ""));
+    send(bytes + (manner == Manner::transaction ? request({"EXEC"}) : ""));
   }
 };
 

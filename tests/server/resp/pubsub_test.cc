@@ -15,7 +15,7 @@ std::vector<std::string> heard(resp::Session& session) {
   return replies;
 }
 
-std::vector<std::string> say(resp::Session& session, std::string_view line) {
+std::vector<std::string> send_line(resp::Session& session, std::string_view line) {
   session.received(request(words(line)));
   return heard(session);
 }
@@ -29,20 +29,20 @@ struct Room {
 
 TEST_CASE("each channel is confirmed by itself, with how many there are now") {
   Room room;
-  CHECK(say(room.listener, "SUBSCRIBE a b a") ==
+  CHECK(send_line(room.listener, "SUBSCRIBE a b a") ==
         Texts{"['subscribe', 'a', 1]", "['subscribe', 'b', 2]", "['subscribe', 'a', 2]"});
-  CHECK(say(room.listener, "PSUBSCRIBE x*") == Texts{"['psubscribe', 'x*', 3]"});
-  CHECK(say(room.listener, "UNSUBSCRIBE b nosuch") ==
+  CHECK(send_line(room.listener, "PSUBSCRIBE x*") == Texts{"['psubscribe', 'x*', 3]"});
+  CHECK(send_line(room.listener, "UNSUBSCRIBE b nosuch") ==
         Texts{"['unsubscribe', 'b', 2]", "['unsubscribe', 'nosuch', 2]"});
-  CHECK(say(room.listener, "PUNSUBSCRIBE") == Texts{"['punsubscribe', 'x*', 1]"});
-  CHECK(say(room.listener, "UNSUBSCRIBE") == Texts{"['unsubscribe', 'a', 0]"});
-  CHECK(say(room.listener, "UNSUBSCRIBE") == Texts{"['unsubscribe', nil, 0]"});
+  CHECK(send_line(room.listener, "PUNSUBSCRIBE") == Texts{"['punsubscribe', 'x*', 1]"});
+  CHECK(send_line(room.listener, "UNSUBSCRIBE") == Texts{"['unsubscribe', 'a', 0]"});
+  CHECK(send_line(room.listener, "UNSUBSCRIBE") == Texts{"['unsubscribe', nil, 0]"});
 }
 
 TEST_CASE("a message reaches those who listen, once for each channel and pattern") {
   Room room;
-  say(room.listener, "SUBSCRIBE news");
-  say(room.listener, "PSUBSCRIBE n* *s z*");
+  send_line(room.listener, "SUBSCRIBE news");
+  send_line(room.listener, "PSUBSCRIBE n* *s z*");
   CHECK(room.redis.ask("PUBLISH news hello") == "3");
   CHECK(heard(room.listener) == Texts{"['message', 'news', 'hello']",
                                       "['pmessage', '*s', 'news', 'hello']",
@@ -53,31 +53,31 @@ TEST_CASE("a message reaches those who listen, once for each channel and pattern
 
 TEST_CASE("RESP3 pushes, and leaves the connection free for other commands") {
   Room room;
-  say(room.listener, "HELLO 3");
-  CHECK(say(room.listener, "SUBSCRIBE a") == Texts{">'subscribe', 'a', 1>"});
-  CHECK(say(room.listener, "GET k") == Texts{"nil"});
-  CHECK(say(room.listener, "PING") == Texts{"PONG"});
+  send_line(room.listener, "HELLO 3");
+  CHECK(send_line(room.listener, "SUBSCRIBE a") == Texts{">'subscribe', 'a', 1>"});
+  CHECK(send_line(room.listener, "GET k") == Texts{"nil"});
+  CHECK(send_line(room.listener, "PING") == Texts{"PONG"});
   room.redis.ask("PUBLISH a hello");
   CHECK(heard(room.listener) == Texts{">'message', 'a', 'hello'>"});
 }
 
 TEST_CASE("in RESP2 little else is allowed to those who listen") {
   Room room;
-  say(room.listener, "SUBSCRIBE a");
-  CHECK(say(room.listener, "GET k") ==
+  send_line(room.listener, "SUBSCRIBE a");
+  CHECK(send_line(room.listener, "GET k") ==
         Texts{"-ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
               "RESET are allowed in this context"});
-  CHECK(say(room.listener, "PING") == Texts{"['pong', '']"});
-  CHECK(say(room.listener, "PING x") == Texts{"['pong', 'x']"});
-  CHECK(say(room.listener, "RESET") == Texts{"RESET"});
+  CHECK(send_line(room.listener, "PING") == Texts{"['pong', '']"});
+  CHECK(send_line(room.listener, "PING x") == Texts{"['pong', 'x']"});
+  CHECK(send_line(room.listener, "RESET") == Texts{"RESET"});
   CHECK(room.redis.ask("PUBLISH a hello") == "0");
-  CHECK(say(room.listener, "GET k") == Texts{"nil"});
+  CHECK(send_line(room.listener, "GET k") == Texts{"nil"});
 }
 
 TEST_CASE("a message to oneself comes behind the reply of the command that sent it") {
   Room room;
-  say(room.listener, "HELLO 3");
-  say(room.listener, "SUBSCRIBE a");
+  send_line(room.listener, "HELLO 3");
+  send_line(room.listener, "SUBSCRIBE a");
   room.listener.received(request({"MULTI"}) + request({"PUBLISH", "a", "hello"}) +
                          request({"PING"}) + request({"EXEC"}));
   CHECK(heard(room.listener) ==
@@ -86,8 +86,8 @@ TEST_CASE("a message to oneself comes behind the reply of the command that sent 
 
 TEST_CASE("messages arrive even where replies are turned off") {
   Room room;
-  CHECK(say(room.listener, "CLIENT REPLY OFF").empty());
-  CHECK(say(room.listener, "SUBSCRIBE a") == Texts{"['subscribe', 'a', 1]"});
+  CHECK(send_line(room.listener, "CLIENT REPLY OFF").empty());
+  CHECK(send_line(room.listener, "SUBSCRIBE a") == Texts{"['subscribe', 'a', 1]"});
   room.redis.ask("PUBLISH a hello");
   CHECK(heard(room.listener) == Texts{"['message', 'a', 'hello']"});
 }
@@ -97,10 +97,10 @@ TEST_CASE("PUBSUB tells who listens to what, until they go") {
   {
     resp::Session one(redis.server, "one", "server");
     resp::Session two(redis.server, "two", "server");
-    say(one, "SUBSCRIBE a ab");
-    say(two, "SUBSCRIBE a");
-    say(two, "PSUBSCRIBE x* y*");
-    say(one, "PSUBSCRIBE x*");
+    send_line(one, "SUBSCRIBE a ab");
+    send_line(two, "SUBSCRIBE a");
+    send_line(two, "PSUBSCRIBE x* y*");
+    send_line(one, "PSUBSCRIBE x*");
     CHECK(redis.sorted("PUBSUB CHANNELS") == Texts{"'a'", "'ab'"});
     CHECK(redis.sorted("PUBSUB CHANNELS ?b") == Texts{"'ab'"});
     CHECK(redis.ask("PUBSUB NUMSUB a zz") == "['a', 2, 'zz', 0]");
@@ -116,9 +116,9 @@ TEST_CASE("PUBSUB tells who listens to what, until they go") {
 
 TEST_CASE("shard channels are names of their own") {
   Room room;
-  CHECK(say(room.listener, "SSUBSCRIBE a b") ==
+  CHECK(send_line(room.listener, "SSUBSCRIBE a b") ==
         Texts{"['ssubscribe', 'a', 1]", "['ssubscribe', 'b', 2]"});
-  CHECK(say(room.listener, "PSUBSCRIBE *") == Texts{"['psubscribe', '*', 1]"});
+  CHECK(send_line(room.listener, "PSUBSCRIBE *") == Texts{"['psubscribe', '*', 1]"});
   CHECK(room.redis.ask("SPUBLISH a hello") == "1");
   CHECK(room.redis.ask("PUBLISH a others") == "1");
   CHECK(heard(room.listener) ==
@@ -126,11 +126,11 @@ TEST_CASE("shard channels are names of their own") {
   CHECK(room.redis.sorted("PUBSUB SHARDCHANNELS") == Texts{"'a'", "'b'"});
   CHECK(room.redis.ask("PUBSUB CHANNELS") == "[]");
   CHECK(room.redis.ask("PUBSUB SHARDNUMSUB a c") == "['a', 1, 'c', 0]");
-  CHECK(say(room.listener, "PUNSUBSCRIBE") == Texts{"['punsubscribe', '*', 0]"});
-  CHECK(say(room.listener, "GET k")[0].starts_with("-ERR Can't execute 'get'"));
-  CHECK(say(room.listener, "SUNSUBSCRIBE a") == Texts{"['sunsubscribe', 'a', 1]"});
-  CHECK(say(room.listener, "SUNSUBSCRIBE") == Texts{"['sunsubscribe', 'b', 0]"});
-  CHECK(say(room.listener, "GET k") == Texts{"nil"});
+  CHECK(send_line(room.listener, "PUNSUBSCRIBE") == Texts{"['punsubscribe', '*', 0]"});
+  CHECK(send_line(room.listener, "GET k")[0].starts_with("-ERR Can't execute 'get'"));
+  CHECK(send_line(room.listener, "SUNSUBSCRIBE a") == Texts{"['sunsubscribe', 'a', 1]"});
+  CHECK(send_line(room.listener, "SUNSUBSCRIBE") == Texts{"['sunsubscribe', 'b', 0]"});
+  CHECK(send_line(room.listener, "GET k") == Texts{"nil"});
   room.redis.ask("MULTI");
   room.redis.ask("SSUBSCRIBE a");
   CHECK(room.redis.ask("EXEC") == "[-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client]");
@@ -138,22 +138,22 @@ TEST_CASE("shard channels are names of their own") {
 
 TEST_CASE("messages from other nodes reach local subscribers") {
   Room room;
-  say(room.listener, "SUBSCRIBE news");
-  say(room.listener, "SSUBSCRIBE news");
+  send_line(room.listener, "SUBSCRIBE news");
+  send_line(room.listener, "SSUBSCRIBE news");
   replica::Channels& others = room.redis.backend.replica().channels();
   CHECK(others.own_interest()->more.size() == 1);  // both have the same number
   others.heard({{{"news", "one", false}, {"news", "two", true}, {"other", "x", false}}, 1});
   others.heard({{{std::string(resp::max_channel_bytes + 1, 'x'), "x", false}}, 4});
   room.redis.server.pubsub().deliver_from_peers();
   CHECK(heard(room.listener) == Texts{"['message', 'news', 'one']", "['smessage', 'news', 'two']"});
-  say(room.listener, "UNSUBSCRIBE");
-  say(room.listener, "SUNSUBSCRIBE");
+  send_line(room.listener, "UNSUBSCRIBE");
+  send_line(room.listener, "SUNSUBSCRIBE");
   CHECK_FALSE(others.own_interest().has_value());
 }
 
 TEST_CASE("keyspace notifications tell what was kept, to whom asked for it") {
   Room room;
-  say(room.listener, "PSUBSCRIBE __key*");
+  send_line(room.listener, "PSUBSCRIBE __key*");
   const auto events_of = [&](std::string_view line) {
     room.redis.ask(line);
     Texts events;
@@ -185,7 +185,7 @@ TEST_CASE("a key or a value that is spelled like an option does not change the e
   room.redis.ask("ZADD min 1 a 2 b");
   room.redis.ask("SET persist 1");
   room.redis.ask("CONFIG SET notify-keyspace-events KAm");
-  say(room.listener, "PSUBSCRIBE __keyspace@*");
+  send_line(room.listener, "PSUBSCRIBE __keyspace@*");
   const auto events_of = [&](std::string_view command) {
     room.redis.ask(command);
     Texts names = heard(room.listener);
@@ -206,7 +206,7 @@ TEST_CASE("a key or a value that is spelled like an option does not change the e
 TEST_CASE("the subscriptions of a connection are bounded, and counted as its memory") {
   Room room;
   const std::size_t before = room.listener.memory_bytes();
-  say(room.listener, "SUBSCRIBE a");
+  send_line(room.listener, "SUBSCRIBE a");
   CHECK(room.listener.memory_bytes() > before + resp::Subscriptions::bytes_for(""));
   CHECK(room.redis.ask({"PUBLISH", std::string(resp::max_channel_bytes + 1, 'a'), ""}) ==
         "-ERR a channel's name has 4097 bytes; the limit is 4096");
@@ -215,14 +215,14 @@ TEST_CASE("the subscriptions of a connection are bounded, and counted as its mem
   room.listener.received(request(many));
   CHECK(heard(room.listener) ==
         Texts{"-ERR too many subscriptions: one connection may hold 16777216 bytes of them"});
-  say(room.listener, "UNSUBSCRIBE");
+  send_line(room.listener, "UNSUBSCRIBE");
   CHECK(room.listener.subscriptions().bytes() == 0);
 }
 
 TEST_CASE("those who would hold too much unsent are cut off, not left with a gap") {
   Room room;
-  say(room.listener, "SUBSCRIBE a");
-  say(room.listener, "PSUBSCRIBE a* *");
+  send_line(room.listener, "SUBSCRIBE a");
+  send_line(room.listener, "PSUBSCRIBE a* *");
   const std::string message(8u << 20, 'm');
   room.redis.ask("MULTI");  // one tick, with three times its limit
   for (int i = 0; i < 3; ++i) {
@@ -240,8 +240,8 @@ TEST_CASE("a subscriber that gets little stays when others get too much, and the
   TestServer redis({}, options);
   resp::Session busy(redis.server, "busy", "server");
   resp::Session quiet(redis.server, "quiet", "server");
-  say(busy, "SUBSCRIBE a");
-  say(quiet, "SUBSCRIBE b");
+  send_line(busy, "SUBSCRIBE a");
+  send_line(quiet, "SUBSCRIBE b");
   redis.ask("MULTI");
   redis.ask({"PUBLISH", "a", std::string((1u << 20) - 100, 'm')});
   redis.ask({"PUBLISH", "a", std::string(200, 'm')});

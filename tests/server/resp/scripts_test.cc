@@ -207,7 +207,7 @@ TEST_CASE("a script within MULTI is a part of it, and WATCH sees what scripts wr
   TestServer redis;
   Guest other(redis);
   CHECK(redis.ask("WATCH k") == "OK");
-  CHECK(other.says("EVALSHA x 0").hears().starts_with("-NOSCRIPT"));
+  CHECK(other.sends("EVALSHA x 0").hears().starts_with("-NOSCRIPT"));
   eval(redis, "redis.call('SET', 'k', 1)");
   redis.ask("MULTI");
   redis.ask("SET k 2");

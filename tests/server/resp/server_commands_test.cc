@@ -469,18 +469,18 @@ TEST_CASE("WAITAOF says whether writes are on this disk, and on how many others"
 
 TEST_CASE("commands of Redis that are not here say what to do instead") {
   TestServer redis;
-  const auto says = [&](const char* line, const char* part) {
+  const auto sends = [&](const char* line, const char* part) {
     const std::string answer = redis.ask(line);
     CHECK_MESSAGE((answer.starts_with("-ERR ") && answer.contains(part)), line, ": ", answer);
   };
-  says("PSYNC ? -1", "kvd with --join");
-  says("TS.ADD k * 1", "no time series");
-  says("ft.search i x", "no search index");
-  says("VADD k VALUES 1 1 e", "no vector sets");
-  says("LATENCY GRAPH command", "LATENCY HISTORY");
-  says("CLUSTER MEET h 1", "--join");
-  says("MEMORY PURGE", "MEMORY STATS");
-  says("CONFIG REWRITE", "without a config file");
+  sends("PSYNC ? -1", "kvd with --join");
+  sends("TS.ADD k * 1", "no time series");
+  sends("ft.search i x", "no search index");
+  sends("VADD k VALUES 1 1 e", "no vector sets");
+  sends("LATENCY GRAPH command", "LATENCY HISTORY");
+  sends("CLUSTER MEET h 1", "--join");
+  sends("MEMORY PURGE", "MEMORY STATS");
+  sends("CONFIG REWRITE", "without a config file");
   CHECK(redis.ask("NOSUCH x").starts_with("-ERR unknown command 'NOSUCH'"));
   CHECK(redis.ask("CLIENT NOSUCH").starts_with("-ERR unknown subcommand 'NOSUCH'"));
 }

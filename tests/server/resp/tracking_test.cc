@@ -18,17 +18,17 @@ TEST_CASE("a client hears once that a key has changed which it has read") {
   TestServer redis;
   Guest reader(redis);
   Guest writer(redis);
-  reader.says("HELLO 3").says("CLIENT TRACKING ON");
+  reader.sends("HELLO 3").sends("CLIENT TRACKING ON");
   (void)reader.hears();
-  reader.says("GET k").says("HGETALL h");
+  reader.sends("GET k").sends("HGETALL h");
   CHECK(hears(redis, reader) == "nil {}");
-  writer.says("SET other 1").says("SET k 1").says("SET k 2").says("HSET h f v");
+  writer.sends("SET other 1").sends("SET k 1").sends("SET k 2").sends("HSET h f v");
   CHECK(hears(redis, writer) == "OK OK OK 1");
   CHECK(hears(redis, reader) == ">'invalidate', ['k']> >'invalidate', ['h']>");
-  writer.says("SET k 3");
+  writer.sends("SET k 3");
   CHECK(hears(redis, reader).empty());
-  reader.says("GET k");
-  writer.says("DEL k");
+  reader.sends("GET k");
+  writer.sends("DEL k");
   CHECK(hears(redis, reader) == "'3' >'invalidate', ['k']>");
   CHECK(redis.ask("INFO stats").contains("tracking_total_keys:0\r\n"));
 }
@@ -45,7 +45,7 @@ TEST_CASE("a client hears of its own change after the reply, unless it asked for
   CHECK(redis.ask("SET k 2") == "OK");
   CHECK(redis.ask("GET k") == "'2'");
   Guest writer(redis);
-  writer.says("SET k 3");
+  writer.sends("SET k 3");
   (void)writer.hears();
   CHECK(redis.raw({"PING"}) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n+PONG\r\n");
 }
@@ -59,7 +59,7 @@ TEST_CASE("with NOLOOP a key that a transaction has written and then read stays 
   }
   CHECK(redis.raw({"PING"}) == "+PONG\r\n");
   Guest writer(redis);
-  (void)writer.says("SET k 2").hears();
+  (void)writer.sends("SET k 2").hears();
   CHECK(redis.raw({"PING"}) == ">2\r\n$10\r\ninvalidate\r\n*1\r\n$1\r\nk\r\n+PONG\r\n");
 }
 
@@ -67,18 +67,18 @@ TEST_CASE("OPTIN and OPTOUT choose the next command, or the next transaction") {
   TestServer redis;
   Guest reader(redis);
   Guest writer(redis);
-  reader.says("HELLO 3").says("CLIENT TRACKING ON OPTIN").says("GET a");
-  reader.says("CLIENT CACHING YES").says("GET b").says("GET c");
-  reader.says("CLIENT CACHING YES").says("MULTI").says("GET d").says("GET e").says("EXEC");
+  reader.sends("HELLO 3").sends("CLIENT TRACKING ON OPTIN").sends("GET a");
+  reader.sends("CLIENT CACHING YES").sends("GET b").sends("GET c");
+  reader.sends("CLIENT CACHING YES").sends("MULTI").sends("GET d").sends("GET e").sends("EXEC");
   (void)hears(redis, reader);
-  writer.says("MSET a 1 b 1 c 1 d 1 e 1");
+  writer.sends("MSET a 1 b 1 c 1 d 1 e 1");
   (void)writer.hears();
   CHECK(hears(redis, reader) ==
         ">'invalidate', ['b']> >'invalidate', ['d']> >'invalidate', ['e']>");
-  reader.says("CLIENT TRACKING OFF").says("CLIENT TRACKING ON OPTOUT").says("GET a");
-  reader.says("CLIENT CACHING NO").says("GET b");
+  reader.sends("CLIENT TRACKING OFF").sends("CLIENT TRACKING ON OPTOUT").sends("GET a");
+  reader.sends("CLIENT CACHING NO").sends("GET b");
   (void)hears(redis, reader);
-  writer.says("MSET a 2 b 2");
+  writer.sends("MSET a 2 b 2");
   (void)writer.hears();
   CHECK(hears(redis, reader) == ">'invalidate', ['a']>");
 }
@@ -87,11 +87,11 @@ TEST_CASE("a client that turns to BCAST hears once of a key that it had read bef
   TestServer redis;
   Guest reader(redis);
   Guest writer(redis);
-  writer.says("CLIENT TRACKING ON");  // so the table of keys stays
-  reader.says("HELLO 3").says("CLIENT TRACKING ON").says("GET k");
-  reader.says("CLIENT TRACKING OFF").says("CLIENT TRACKING ON BCAST");
+  writer.sends("CLIENT TRACKING ON");  // so the table of keys stays
+  reader.sends("HELLO 3").sends("CLIENT TRACKING ON").sends("GET k");
+  reader.sends("CLIENT TRACKING OFF").sends("CLIENT TRACKING ON BCAST");
   (void)hears(redis, reader);
-  writer.says("SET k 1");
+  writer.sends("SET k 1");
   CHECK(hears(redis, reader) == ">'invalidate', ['k']>");
 }
 
@@ -99,16 +99,16 @@ TEST_CASE("BCAST lists all changed keys with a prefix at the end of the tick") {
   TestServer redis;
   Guest reader(redis);
   Guest writer(redis);
-  reader.says("HELLO 3").says("CLIENT TRACKING ON BCAST PREFIX user: PREFIX cart: NOLOOP");
+  reader.sends("HELLO 3").sends("CLIENT TRACKING ON BCAST PREFIX user: PREFIX cart: NOLOOP");
   (void)hears(redis, reader);
-  writer.says("MSET user:2 1 user:1 1 other 1 cart:1 1").says("SET user:1 2");
-  reader.says("SET user:3 1");
+  writer.sends("MSET user:2 1 user:1 1 other 1 cart:1 1").sends("SET user:1 2");
+  reader.sends("SET user:3 1");
   CHECK(hears(redis, reader) ==
         "OK >'invalidate', ['cart:1']> >'invalidate', ['user:1', 'user:2']>");
-  reader.says("CLIENT TRACKINGINFO");
+  reader.sends("CLIENT TRACKINGINFO");
   CHECK(hears(redis, reader) ==
         "{'flags': <'on', 'bcast', 'noloop'>, 'redirect': 0, 'prefixes': ['cart:', 'user:']}");
-  writer.says("FLUSHALL");
+  writer.sends("FLUSHALL");
   CHECK(hears(redis, reader) == ">'invalidate', nil>");
 }
 
@@ -116,26 +116,26 @@ TEST_CASE("messages go to another connection, in RESP2 as published ones") {
   TestServer redis;
   Guest ears(redis);
   Guest reader(redis);
-  ears.says("SUBSCRIBE __redis__:invalidate");
-  reader.says("CLIENT TRACKING ON REDIRECT " + ears.id()).says("GET k").says("CLIENT GETREDIR");
+  ears.sends("SUBSCRIBE __redis__:invalidate");
+  reader.sends("CLIENT TRACKING ON REDIRECT " + ears.id()).sends("GET k").sends("CLIENT GETREDIR");
   (void)ears.hears();
   CHECK(hears(redis, reader) == "OK nil " + ears.id());
   CHECK(redis.ask("SET k 1") == "OK");
   CHECK(hears(redis, ears) == "['message', '__redis__:invalidate', ['k']]");
-  reader.says("GET k");
+  reader.sends("GET k");
   ears.goes();
   CHECK(redis.ask("SET k 2") == "OK");
-  reader.says("CLIENT TRACKINGINFO");
+  reader.sends("CLIENT TRACKINGINFO");
   CHECK(hears(redis, reader).contains("'broken_redirect'"));
 }
 
 TEST_CASE("the keys of a script's commands are tracked, and those of an expired key") {
   TestServer redis;
   Guest reader(redis);
-  reader.says("HELLO 3").says("CLIENT TRACKING ON");
+  reader.sends("HELLO 3").sends("CLIENT TRACKING ON");
   (void)hears(redis, reader);
   CHECK(redis.ask("SET brief 1 PX 100") == "OK");
-  reader.says_at_once({"GET brief", "EVAL return(redis.call('GET',KEYS[1])) 1 k"});
+  reader.sends_at_once({"GET brief", "EVAL return(redis.call('GET',KEYS[1])) 1 k"});
   CHECK(hears(redis, reader) == "'1' nil");
   CHECK(redis.ask("SET k 1") == "OK");
   CHECK(hears(redis, reader) == ">'invalidate', ['k']>");

@@ -95,7 +95,7 @@ TEST_CASE("commands, keys and channels without a permission are refused and logg
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on >pw ~k* %R~r* &c* +@all -del -config|set");
   Guest guest(server.redis);
-  CHECK(guest.says("AUTH u pw").hears() == "OK");
+  CHECK(guest.sends("AUTH u pw").hears() == "OK");
   const std::string keys =
       "-NOPERM this user has no permissions to access one of the keys used as arguments";
   const std::string channels =
@@ -120,7 +120,7 @@ TEST_CASE("commands, keys and channels without a permission are refused and logg
   };
   for (const auto& [command, reply] : cases) {
     CAPTURE(command);
-    CHECK(guest.says(command).hears() == reply);
+    CHECK(guest.sends(command).hears() == reply);
   }
   const auto denials = server.redis.server.users().denials().entries();
   REQUIRE(denials.size() >= 2);
@@ -134,7 +134,7 @@ TEST_CASE("a command whose arguments do not tell its keys refuses them") {
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on >pw +@all");
   Guest guest(server.redis);
-  REQUIRE(guest.says("AUTH u pw").hears() == "OK");
+  REQUIRE(guest.sends("AUTH u pw").hears() == "OK");
   std::size_t refused = 0;
   for (const resp::CommandInfo* facts : resp::CommandCatalog::get().commands()) {
     if (!resp::takes_keys(*facts) || facts->name.contains('|')) {
@@ -150,7 +150,7 @@ TEST_CASE("a command whose arguments do not tell its keys refuses them") {
             line.append(line.empty() ? "" : " ").append(arg);
           }
           CAPTURE(line);
-          const std::string reply = guest.says(line).hears();
+          const std::string reply = guest.sends(line).hears();
           CHECK(reply.starts_with('-'));
           CHECK_FALSE(reply.starts_with("-NOPERM"));
           ++refused;
@@ -166,13 +166,13 @@ TEST_CASE("a transaction checks each command when it is queued and when it runs"
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on nopass ~k* +@all");
   Guest guest(server.redis);
-  guest.says("AUTH u x").hears();
-  guest.says_at_once({"MULTI", "GET k", "GET x"}).hears();
-  CHECK(guest.says("EXEC").hears() ==
+  guest.sends("AUTH u x").hears();
+  guest.sends_at_once({"MULTI", "GET k", "GET x"}).hears();
+  CHECK(guest.sends("EXEC").hears() ==
         "-EXECABORT Transaction discarded because of previous errors.");
-  guest.says_at_once({"MULTI", "GET k", "SET k 1"}).hears();
+  guest.sends_at_once({"MULTI", "GET k", "SET k 1"}).hears();
   server.redis.ask("ACL SETUSER u -get");
-  CHECK(guest.says("EXEC").hears() ==
+  CHECK(guest.sends("EXEC").hears() ==
         "[-NOPERM ACLs rules changed between the moment the transaction was accumulated and the "
         "EXEC call. This command is no longer allowed for the following reason: no permission to "
         "execute the command or subcommand, OK]");
@@ -182,7 +182,7 @@ TEST_CASE("a script has the permissions of its caller") {
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER u on nopass ~k* +@all -del");
   Guest guest(server.redis);
-  guest.says("AUTH u x").hears();
+  guest.sends("AUTH u x").hears();
   const auto eval = [&](std::string_view script) {
     guest.session().received(request({"EVAL", std::string(script), "0"}));
     return guest.hears();
@@ -202,13 +202,13 @@ TEST_CASE("with requirepass a connection logs in first, and is small until then"
   CHECK(server.redis.ask("CONFIG SET requirepass secret") == "OK");
   CHECK(server.redis.ask("CONFIG GET requirepass") == "['requirepass', '(redacted)']");
   Guest guest(server.redis);
-  CHECK(guest.says("PING").hears() == "-NOAUTH Authentication required.");
-  CHECK(guest.says("HELLO 3").hears().starts_with("-NOAUTH HELLO must be called"));
-  CHECK(guest.says("AUTH wrong").hears() == wrong_password);
-  CHECK(guest.says("AUTH secret").hears() == "OK");
-  CHECK(guest.says("PING").hears() == "PONG");
-  CHECK(guest.says("RESET").hears() == "RESET");
-  CHECK(guest.says("HELLO 3 AUTH default secret").hears().starts_with("{'server': 'redis'"));
+  CHECK(guest.sends("PING").hears() == "-NOAUTH Authentication required.");
+  CHECK(guest.sends("HELLO 3").hears().starts_with("-NOAUTH HELLO must be called"));
+  CHECK(guest.sends("AUTH wrong").hears() == wrong_password);
+  CHECK(guest.sends("AUTH secret").hears() == "OK");
+  CHECK(guest.sends("PING").hears() == "PONG");
+  CHECK(guest.sends("RESET").hears() == "RESET");
+  CHECK(guest.sends("HELLO 3 AUTH default secret").hears().starts_with("{'server': 'redis'"));
   CHECK(server.redis.ask("PING") == "PONG");  // connected before there was a password
 
   Guest many(server.redis);
@@ -220,7 +220,7 @@ TEST_CASE("with requirepass a connection logs in first, and is small until then"
   CHECK(long_word.hears() == "-ERR Protocol error: unauthenticated bulk length");
 
   CHECK(server.redis.ask({"CONFIG", "SET", "requirepass", ""}) == "OK");
-  CHECK(Guest(server.redis).says("PING").hears() == "PONG");
+  CHECK(Guest(server.redis).sends("PING").hears() == "PONG");
 }
 
 TEST_CASE("a removed user loses its connections, one that is off keeps them") {
@@ -228,12 +228,12 @@ TEST_CASE("a removed user loses its connections, one that is off keeps them") {
   server.redis.ask("ACL SETUSER u on nopass +@all ~* &news");
   Guest guest(server.redis);
   Guest listener(server.redis);
-  guest.says("AUTH u x").hears();
-  listener.says("AUTH u x").hears();
-  listener.says("SUBSCRIBE news").hears();
+  guest.sends("AUTH u x").hears();
+  listener.sends("AUTH u x").hears();
+  listener.sends("SUBSCRIBE news").hears();
   server.redis.ask("ACL SETUSER u off");
-  CHECK(guest.says("PING").hears() == "PONG");
-  CHECK(Guest(server.redis).says("AUTH u x").hears() == wrong_password);
+  CHECK(guest.sends("PING").hears() == "PONG");
+  CHECK(Guest(server.redis).sends("AUTH u x").hears() == wrong_password);
   server.redis.ask("ACL SETUSER u resetchannels");
   CHECK(listener.session().closing());
   CHECK_FALSE(guest.session().closing());
@@ -362,8 +362,8 @@ TEST_CASE("ACL LOAD opens no node that needs a login") {
     CHECK(server.redis.ask("ACL LOAD") == "OK");
     server.tools.file = "user default on nopass ~* +@all\n";
     CHECK(server.redis.ask("ACL LOAD").contains("would open all nodes"));
-    CHECK(Guest(server.redis).says("GET k").hears().starts_with("-NOAUTH"));
-    CHECK(Guest(server.redis).says("AUTH app pw").hears() == "OK");
+    CHECK(Guest(server.redis).sends("GET k").hears().starts_with("-NOAUTH"));
+    CHECK(Guest(server.redis).sends("AUTH app pw").hears() == "OK");
   }
 }
 
@@ -374,7 +374,7 @@ TEST_CASE("changes of users and flushes are logged with their user, unless they 
   for (const char* line :
        {"AUTH ada pw", "FLUSHALL NEVER", "ACL SETUSER x nonsense", "ACL DELUSER nobody", "MULTI",
         "FLUSHALL", "DISCARD", "MULTI", "SELECT 2", "FLUSHDB", "EXEC", "ACL DELUSER ada"}) {
-    (void)ada.says(line).hears();
+    (void)ada.sends(line).hears();
   }
   CHECK(server.tools.audited == std::vector<std::string>{"default: ACL SETUSER ada",
                                                          "ada: FLUSHDB 2", "ada: ACL DELUSER ada"});
@@ -389,7 +389,7 @@ TEST_CASE("a file of Redis's users is taken over, and written back") {
   server.redis.ask("ACL SETUSER old on +get");
   CHECK(server.redis.ask("ACL LOAD") == "OK");
   CHECK(server.redis.sorted("ACL USERS") == std::vector<std::string>{"'app'", "'default'"});
-  CHECK(Guest(server.redis).says("AUTH app pw").hears() == "OK");
+  CHECK(Guest(server.redis).sends("AUTH app pw").hears() == "OK");
   CHECK(server.redis.ask("ACL SAVE") == "OK");
   CHECK(server.tools.file.starts_with("user app on #scrypt:"));
   const std::string before = server.rules_of("app");
@@ -450,11 +450,11 @@ TEST_CASE("a rule may name a command of Redis that is refused here") {
   CHECK(server.redis.ask("ACL SETUSER replica +psynk").contains("Unknown command"));
 }
 
-// Calls `visit` with the beginning, followed by each sequence of up to `most` of the words.
-void with_each_tail(const std::string& beginning, const Words& tail_words, int most,
+// Calls `visit` with the beginning, followed by each sequence of up to `max` of the words.
+void with_each_tail(const std::string& beginning, const Words& tail_words, int max,
                     const std::function<void(const std::string&)>& visit) {
   std::vector<std::string> lines{beginning};
-  for (int length = 1; length <= most; ++length) {
+  for (int length = 1; length <= max; ++length) {
     for (const std::string& line : std::exchange(lines, {})) {
       for (const std::string& word : tail_words) {
         visit(lines.emplace_back(line + " " + word));

@@ -24,7 +24,7 @@ void write_elsewhere(TestServer& redis, std::string_view line) {
 std::deque<Guest> guests(TestServer& redis, int count, std::string_view line) {
   std::deque<Guest> all;
   for (int i = 0; i < count; ++i) {
-    all.emplace_back(redis).says(line);
+    all.emplace_back(redis).sends(line);
   }
   return all;
 }
@@ -43,10 +43,10 @@ TEST_SUITE("resp: clients that wait") {
     TestServer redis;
     Guest one(redis);
     Guest two(redis);
-    CHECK(one.says("BLPOP q 0").hears().empty());
-    CHECK(two.says("BZPOPMIN z 0").hears().empty());
+    CHECK(one.sends("BLPOP q 0").hears().empty());
+    CHECK(two.sends("BZPOPMIN z 0").hears().empty());
     Guest three(redis);
-    CHECK(three.says("BLPOP q 0").hears().empty());
+    CHECK(three.sends("BLPOP q 0").hears().empty());
     redis.ask("CLIENT PAUSE 1000 WRITE");
     write_elsewhere(redis, "RPUSH q a b c");
     write_elsewhere(redis, "ZADD z 1 m");
@@ -62,7 +62,7 @@ TEST_SUITE("resp: clients that wait") {
   TEST_CASE("waiting ends with its time in a pause, too") {
     TestServer redis;
     Guest one(redis);
-    CHECK(one.says("BLPOP q 0.5").hears().empty());
+    CHECK(one.sends("BLPOP q 0.5").hears().empty());
     redis.ask("CLIENT PAUSE 10000 WRITE");
     redis.backend.pass_ms(600);
     CHECK(one.hears() == "nil");
@@ -72,8 +72,8 @@ TEST_SUITE("resp: clients that wait") {
     TestServer redis({}, in_small_turns());
     Guest one(redis);
     Guest two(redis);
-    CHECK(one.says("BLPOP high low 0").hears().empty());
-    CHECK(two.says("BLPOP low 0").hears().empty());
+    CHECK(one.sends("BLPOP high low 0").hears().empty());
+    CHECK(two.sends("BLPOP low 0").hears().empty());
     Words push{"RPUSH", "high"};
     for (int i = 0; i < 1000; ++i) {
       push.push_back("job" + std::to_string(i));
@@ -81,7 +81,7 @@ TEST_SUITE("resp: clients that wait") {
     redis.session.received(request(push));
     REQUIRE(redis.session.runs_long_command());
     Guest three(redis);
-    CHECK(three.says("RPUSH low job").hears() == "1");
+    CHECK(three.sends("RPUSH low job").hears() == "1");
     REQUIRE(redis.session.runs_long_command());
     CHECK(two.hears() == "['low', 'job']");
     while (redis.session.runs_long_command()) {
@@ -96,8 +96,8 @@ TEST_SUITE("resp: clients that wait") {
     TestServer redis;
     Guest one(redis);
     Guest two(redis);
-    CHECK(one.says_at_once({"BLPOP q 0", "LPOP q"}).hears().empty());
-    CHECK(two.says("BLPOP q 0").hears().empty());
+    CHECK(one.sends_at_once({"BLPOP q 0", "LPOP q"}).hears().empty());
+    CHECK(two.sends("BLPOP q 0").hears().empty());
     CHECK(redis.ask("RPUSH q a b") == "2");
     CHECK(one.hears() == "['q', 'a'] nil");
     CHECK(two.hears() == "['q', 'b']");
@@ -107,7 +107,7 @@ TEST_SUITE("resp: clients that wait") {
       "of several keys that get something at once it takes from the one that was written first") {
     TestServer redis;
     Guest one(redis);
-    CHECK(one.says("BLPOP high low 0").hears().empty());
+    CHECK(one.sends("BLPOP high low 0").hears().empty());
     for (const char* line : {"MULTI", "RPUSH low l", "RPUSH high h", "EXEC"}) {
       (void)redis.ask(line);
     }
@@ -120,7 +120,7 @@ TEST_SUITE("resp: clients that wait") {
       TestServer redis;
       Guest one(redis);
       redis.ask("CLIENT PAUSE 100");
-      one.says_at_once({"PING", waits, "INCR n"});
+      one.sends_at_once({"PING", waits, "INCR n"});
       CHECK_FALSE(one.session().hang_up());  // the earlier command is still answered
       redis.backend.pass_ms(200);
       CHECK(one.hears() == "PONG");
@@ -135,7 +135,7 @@ TEST_SUITE("resp: clients that wait") {
       CAPTURE(waits);
       TestServer redis;
       Guest one(redis);
-      one.says(waits);
+      one.sends(waits);
       CHECK(one.session().hang_up());
     }
   }
@@ -143,7 +143,7 @@ TEST_SUITE("resp: clients that wait") {
   TEST_CASE("who waits for other nodes keeps nobody busy") {
     TestServer redis;
     Guest one(redis);
-    one.says_at_once({"SET k v", "WAIT 1 0"});
+    one.sends_at_once({"SET k v", "WAIT 1 0"});
     redis.backend.end_tick();
     const auto wanted = redis.backend.ticks_wanted;
     for (int tick = 0; tick < 10; ++tick) {
@@ -177,7 +177,7 @@ TEST_SUITE("resp: clients that wait") {
     redis.ask("XADD s 20001-0 f v");
     redis.backend.restart();
     Guest one(redis);
-    one.says("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+    one.sends("XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
     int ticks = 0;
     for (; one.session().output().empty() && ticks < 100; ++ticks) {
       redis.backend.end_tick();

@@ -81,7 +81,7 @@ TEST_CASE("this process has a size, files and a disk") {
   CHECK(usage.resident_bytes > 0);
   const FileUsage files = file_usage();
   CHECK(files.open > 0);
-  CHECK(files.most >= files.open);
+  CHECK(files.max >= files.open);
   CHECK(disk_usage("/").total_bytes > 0);
   CHECK(disk_usage("/does/not/exist").total_bytes == 0);
 }

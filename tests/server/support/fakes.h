@@ -141,13 +141,13 @@ struct Remote {
       handler->sent_all();
     }
   }
-  void says(std::string_view bytes) {
+  void sends(std::string_view bytes) {
     if (!closed && !finished && handler != nullptr) {
       handler->received(bytes);
     }
   }
-  void says(const wire::ClientMessage& message) { says(wire::encode(message)); }
-  void says(const wire::PeerMessage& message) { says(wire::encode(message)); }
+  void sends(const wire::ClientMessage& message) { sends(wire::encode(message)); }
+  void sends(const wire::PeerMessage& message) { sends(wire::encode(message)); }
 };
 
 class FakeConnection final : public net::Connection {

@@ -157,10 +157,10 @@ class CatchesUpFirst final : public Checker {
     if (std::ranges::none_of(event.view.peers, &replica::PeerView::connected)) {
       return;
     }
-    constexpr std::int64_t least_ms = 490;  // half a second, less rounding
+    constexpr std::int64_t min_ms = 490;  // half a second, less rounding
     for (const ObjectKey& key : event.keys) {
       const auto at = history().oracle().deadline(key, event.entry.entry.deps, event.expiry);
-      if (at && at->unix_ms > event.expiry.ms - least_ms) {
+      if (at && at->unix_ms > event.expiry.ms - min_ms) {
         complain(event.node.name + " deletes " + shown(key) + " only " +
                  std::to_string(event.expiry.ms - at->unix_ms) + " ms after its deadline");
       }

@@ -229,13 +229,13 @@ class BoundedWaiting final : public Checker {
 
   void looked(NodeHistory& node, const replica::View& view, const Config& config) override {
     checked();
-    const std::uint64_t most = config.max_waiting();
-    if (view.waiting_requests > 1 && view.waiting_bytes > most) {
+    const std::uint64_t max = config.max_waiting();
+    if (view.waiting_requests > 1 && view.waiting_bytes > max) {
       complain(node.name + " lets requests of " + std::to_string(view.waiting_bytes) +
-               " bytes wait, " + std::to_string(most) + " are its bound");
+               " bytes wait, " + std::to_string(max) + " are its bound");
     }
     hit("branch requests that wait fill most of their bound",
-        view.waiting_bytes * 4 > most * 3 ? 1 : 0);
+        view.waiting_bytes * 4 > max * 3 ? 1 : 0);
   }
 };
 

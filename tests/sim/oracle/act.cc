@@ -278,7 +278,7 @@ bool Act::count_in(const HyperLogLog& more) {
   create(ObjectType::hyperloglog);
   HyperLogLog root = seen.root;
   root.join(more);
-  if (!seen.spread && root.used() <= HyperLogLog::most_in_root) {
+  if (!seen.spread && root.used() <= HyperLogLog::max_in_root) {
     leave_value(Part::registers, ObjectType::hyperloglog, {}, root.root());
     return true;
   }

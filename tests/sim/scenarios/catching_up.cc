@@ -46,9 +46,9 @@ class InterleavedWrites {
     stage_.run(3 * second);
   }
 
-  // Starts the fourth node. `most_percent` compares the bytes on all links with those of the
+  // Starts the fourth node. `max_percent` compares the bytes on all links with those of the
   // values.
-  void expect_catch_up(std::uint64_t most_us, std::uint64_t most_percent) {
+  void expect_catch_up(std::uint64_t max_us, std::uint64_t max_percent) {
     const std::uint64_t before = stage_.cluster().network.bytes();
     stage_.start(late_);
     std::uint64_t us = 0;
@@ -57,7 +57,7 @@ class InterleavedWrites {
     }
     const std::uint64_t percent = (stage_.cluster().network.bytes() - before) * 100 /
                                   (rounds * writers_.size() * entry_bytes);
-    stage_.expect(us <= most_us && percent <= most_percent, "R6.1",
+    stage_.expect(us <= max_us && percent <= max_percent, "R6.1",
                   "the node needs " + std::to_string(us / ms) + " ms and " +
                       std::to_string(percent) + " % of the bytes to catch up");
     stage_.expect_value(late_, "k", "last");

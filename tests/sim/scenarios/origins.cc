@@ -13,7 +13,7 @@ using enum wire::CommandCode;
 
 constexpr std::uint64_t sealed_within_us = 30 * second;
 
-bool says(const std::vector<std::string>& reasons, std::string_view part) {
+bool contains_reason(const std::vector<std::string>& reasons, std::string_view part) {
   return std::ranges::any_of(reasons, [&](const auto& reason) { return reason.contains(part); });
 }
 
@@ -127,7 +127,7 @@ void copy_goes_unseen(Stage& stage) {
                "a process that nobody sees keeps all others from sealing");
   stage.heal();
   stage.run(5 * second);
-  stage.expect(says(stage.view(n0).degraded_reasons(), "refused for good"), "R8.1",
+  stage.expect(contains_reason(stage.view(n0).degraded_reasons(), "refused for good"), "R8.1",
                "n0 does not tell that it refuses a process on a copied directory");
   stage.expect_value(n0, "a", "copy");
   const auto alone = stage.ask(n0, {get, 0, "alone", {}, 0});
@@ -290,7 +290,8 @@ LoneSeal meet_lone_seal(Stage& stage, SealComes comes) {
   const char* const complaint =
       comes == SealComes::in_the_log ? "are not accepted" : "failed to take over";
   const auto has_met_seal = [&] {
-    return stage.cluster().failed() || says(stage.view(n2).degraded_reasons(), complaint);
+    return stage.cluster().failed() ||
+           contains_reason(stage.view(n2).degraded_reasons(), complaint);
   };
   for (int i = 0; i < 2000 && !has_met_seal(); ++i) {
     stage.run(10 * ms);

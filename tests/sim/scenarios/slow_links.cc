@@ -32,13 +32,13 @@ void write_values(Stage& stage, NodeIndex node) {
 // Starts the node, and checks that it gets the values in the time and the bytes of one copy.
 void expect_one_copy(Stage& stage, NodeIndex node) {
   constexpr std::uint64_t bytes_per_second = 100'000;
-  constexpr std::uint64_t most_bytes = values * value_bytes * 5 / 4;
+  constexpr std::uint64_t max_bytes = values * value_bytes * 5 / 4;
   make_narrow(stage, bytes_per_second);
   const std::uint64_t before = stage.cluster().network.bytes();
   stage.start(node);
-  stage.run(most_bytes / bytes_per_second * second);
+  stage.run(max_bytes / bytes_per_second * second);
   const std::uint64_t sent = stage.cluster().network.bytes() - before;
-  stage.expect(sent <= most_bytes, "R6.1",
+  stage.expect(sent <= max_bytes, "R6.1",
                std::to_string(sent) + " bytes were sent for values of " +
                    std::to_string(values * value_bytes));
   stage.expect_redis(node, "DBSIZE", wire::Result(std::int64_t{values}));

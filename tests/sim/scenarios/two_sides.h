@@ -38,8 +38,8 @@ class TwoSides {
   }
 
   // The timestamp of each command is later than those of all earlier commands.
-  wire::Result a(std::string_view line) { return say(a_, line); }
-  wire::Result b(std::string_view line) { return say(b_, line); }
+  wire::Result a(std::string_view line) { return send(a_, line); }
+  wire::Result b(std::string_view line) { return send(b_, line); }
   void a_answers(std::string_view line, const Wanted& wanted) { answers(a_, line, wanted); }
   void b_answers(std::string_view line, const Wanted& wanted) { answers(b_, line, wanted); }
   void heal() {
@@ -57,7 +57,7 @@ class TwoSides {
   [[nodiscard]] Stage& stage() { return stage_; }
 
  private:
-  wire::Result say(NodeIndex node, std::string_view line) {
+  wire::Result send(NodeIndex node, std::string_view line) {
     stage_.run(5 * ms);
     return stage_.redis(node, line);
   }

@@ -341,21 +341,21 @@ bool Cluster::answer(Node& node, const Effects& effects, const std::vector<Redis
     note(name(node.index) + " says: " + event.text);
   }
   for (const auto& reply : effects.replies) {
-    if (!tell(node, reply.id, reply.response)) {
+    if (!deliver_reply(node, reply.id, reply.response)) {
       return false;
     }
   }
   for (const auto& reply : door) {
     if (reply.is_part) {
       note(name(node.index) + " has written a part of what is under way");
-    } else if (!tell(node, reply.id, reply.response)) {
+    } else if (!deliver_reply(node, reply.id, reply.response)) {
       return false;
     }
   }
   return lives(node);
 }
 
-bool Cluster::tell(Node& node, replica::RequestId id, const wire::Response& response) {
+bool Cluster::deliver_reply(Node& node, replica::RequestId id, const wire::Response& response) {
   if (!lives(node)) {
     return false;
   }

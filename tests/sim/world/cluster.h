@@ -204,7 +204,7 @@ class Cluster final : private Endpoints {
   bool perform(Node& node, replica::Effects& effects, const std::vector<RedisAnswer>& door);
   bool commit(Node& node, const replica::Effects& effects);
   bool answer(Node& node, const replica::Effects& effects, const std::vector<RedisAnswer>& door);
-  bool tell(Node& node, replica::RequestId id, const wire::Response& response);
+  bool deliver_reply(Node& node, replica::RequestId id, const wire::Response& response);
   void count_waiting(const Node& node, const wire::Request& request);
   void count_waiting(const Node& node, const wire::PeerMessage& message);
   bool talk(Node& node, const replica::Effects& effects);

@@ -87,7 +87,7 @@ std::size_t Faults::any_node() {
   return node;
 }
 
-void Faults::say(const char* kind, const std::string& line) {
+void Faults::note_fault(const char* kind, const std::string& line) {
   cluster_.coverage().hit(std::string("fault ") + kind);
   cluster_.note(line);
 }
@@ -153,14 +153,14 @@ void Faults::split() {
       side.insert(i);
     }
   }
-  say("partition", "the cluster is split");
+  note_fault("partition", "the cluster is split");
   cluster_.network.split(side);
   ends_within(25 * second, [this] { cluster_.network.heal(); });
 }
 
 void Faults::isolate() {
   const std::size_t node = any_node();
-  say("isolated node", cluster_.name(node) + " is cut off");
+  note_fault("isolated node", cluster_.name(node) + " is cut off");
   cluster_.network.split({node});
   ends_within(40 * second, [this] { cluster_.network.heal(); });
 }
@@ -168,7 +168,8 @@ void Faults::isolate() {
 void Faults::block_one_way() {
   const std::size_t from = any_node();
   const std::size_t to = (from + random_.between(1, cluster_.size() - 1)) % cluster_.size();
-  say("one-way partition", "nothing gets from " + cluster_.name(from) + " to " + cluster_.name(to));
+  note_fault("one-way partition",
+             "nothing gets from " + cluster_.name(from) + " to " + cluster_.name(to));
   cluster_.network.block(from, to);
   ends_within(25 * second, [this, from, to] { cluster_.network.unblock(from, to); });
 }
@@ -199,13 +200,13 @@ void Faults::heal_by_command(std::size_t node) {
 
 void Faults::reset_connections() {
   const std::size_t node = any_node();
-  say("connections reset", "connections of " + cluster_.name(node) + " are reset");
+  note_fault("connections reset", "connections of " + cluster_.name(node) + " are reset");
   cluster_.network.reset_connections(node);
 }
 
 void Faults::bad_weather() {
   auto& weather = cluster_.network.weather;
-  say("bad weather", "frames are lost, repeated and reordered");
+  note_fault("bad weather", "frames are lost, repeated and reordered");
   weather.loss = random_.chance(0.5) ? 0.3 : 0.05;
   weather.duplication = random_.chance(0.5) ? 0.3 : 0.05;
   weather.reordering = random_.chance(0.5) ? 0.3 : 0.05;
@@ -219,7 +220,7 @@ void Faults::bad_weather() {
 
 void Faults::slow_node() {
   const std::size_t node = any_node();
-  say("slow peer", cluster_.name(node) + " becomes slow");
+  note_fault("slow peer", cluster_.name(node) + " becomes slow");
   cluster_.network.slow(node, random_.between(50 * ms, 2 * second));
   ends_within(30 * second, [this, node] { cluster_.network.slow(node, 0); });
 }
@@ -231,7 +232,7 @@ void Faults::jump_clock() {
   constexpr std::int64_t half_an_hour_ms = 30 * 60'000;
   const std::int64_t jump =
       static_cast<std::int64_t>(random_.below(2 * half_an_hour_ms)) - half_an_hour_ms;
-  say("jumping clock", "the clock of " + cluster_.name(node) + " jumps");
+  note_fault("jumping clock", "the clock of " + cluster_.name(node) + " jumps");
   cluster_.clock(node).skew_ms += jump;
   jumped_.insert(node);
   ends_within(30 * second, [this, node, jump] { cluster_.clock(node).skew_ms -= jump; });
@@ -240,11 +241,12 @@ void Faults::jump_clock() {
 void Faults::spoil_checkpoints() {
   const std::size_t node = any_node();
   if (random_.chance(0.5)) {
-    say("checkpoint cut short", "the next checkpoint of " + cluster_.name(node) + " is cut short");
+    note_fault("checkpoint cut short",
+               "the next checkpoint of " + cluster_.name(node) + " is cut short");
     cluster_.disk(node).cut_checkpoint_short(random_.between(1, 30));
     return;
   }
-  say("checkpoint without room", cluster_.name(node) + " has no room for checkpoints");
+  note_fault("checkpoint without room", cluster_.name(node) + " has no room for checkpoints");
   cluster_.disk(node).leave_no_room_for_checkpoints(true);
   ends_within(15 * second,
               [this, node] { cluster_.disk(node).leave_no_room_for_checkpoints(false); });
@@ -253,19 +255,19 @@ void Faults::spoil_checkpoints() {
 void Faults::delay_checkpoints() {
   const std::size_t node = any_node();
   if (random_.chance(0.4)) {
-    say("stalled checkpoints", cluster_.name(node) + " cannot take checkpoints");
+    note_fault("stalled checkpoints", cluster_.name(node) + " cannot take checkpoints");
     cluster_.disk(node).stall_checkpoints(true);
     ends_within(15 * second, [this, node] { cluster_.disk(node).stall_checkpoints(false); });
     return;
   }
-  say("slow checkpoints", "checkpoints of " + cluster_.name(node) + " take seconds");
+  note_fault("slow checkpoints", "checkpoints of " + cluster_.name(node) + " take seconds");
   cluster_.delay_checkpoints(node, random_.between(second, 8 * second));
   ends_within(15 * second, [this, node] { cluster_.delay_checkpoints(node, 50 * ms); });
 }
 
 void Faults::fill_disk() {
   const std::size_t node = any_node();
-  say("disk nearly full", "the disk of " + cluster_.name(node) + " is nearly full");
+  note_fault("disk nearly full", "the disk of " + cluster_.name(node) + " is nearly full");
   cluster_.disk(node).set_full(true);
   ends_within(20 * second, [this, node] { cluster_.disk(node).set_full(false); });
 }
@@ -285,7 +287,8 @@ void Faults::restore_directory() {
     if (over_ || jumped_.contains(node) || !cluster_.up(node) || cluster_.view(node).node != id) {
       return;
     }
-    say("restored directory", cluster_.name(node) + " goes back to an old copy of its directory");
+    note_fault("restored directory",
+               cluster_.name(node) + " goes back to an old copy of its directory");
     cluster_.kill(node);
     cluster_.restore(node, std::move(*backup));
   });
@@ -314,7 +317,7 @@ void Faults::wipe_disk() {
   if (!cluster_.up(node) || !cluster_.view(node).ready || !may_be_lost(node)) {
     return;
   }
-  say("wiped disk", "the disk of " + cluster_.name(node) + " is wiped");
+  note_fault("wiped disk", "the disk of " + cluster_.name(node) + " is wiped");
   const std::uint64_t id = cluster_.view(node).node;
   cluster_.kill(node);
   cluster_.wipe(node);

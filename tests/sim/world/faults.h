@@ -54,7 +54,7 @@ class Faults {
   void ends_within(std::uint64_t us, What what) {
     cluster_.after(random_.between(second / 2, us), std::move(what));
   }
-  void say(const char* kind, const std::string& line);
+  void note_fault(const char* kind, const std::string& line);
 
   Cluster& cluster_;
   Random random_;

@@ -69,9 +69,9 @@ class FaultyStore final : public Store {
   // Only some rows are in the cache, sometimes only the beginning of a range.
   std::unique_ptr<Snapshot> cached_snapshot() const override {
     constexpr std::uint64_t one_in = 5;
-    constexpr std::uint64_t most_rows = 4;
+    constexpr std::uint64_t max_rows = 4;
     const std::uint64_t snapshot = ++cached_snapshots_;
-    disk_->set_far(snapshot % one_in == 0, snapshot / one_in % most_rows);
+    disk_->set_far(snapshot % one_in == 0, snapshot / one_in % max_rows);
     return spoiled_.empty() ? disk_->cached_snapshot() : this->snapshot();
   }
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(std::uint64_t position) override;

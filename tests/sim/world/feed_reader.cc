@@ -123,8 +123,8 @@ void FeedReader::roam(std::uint64_t seed, std::uint64_t until_us) {
 }
 
 bool FeedReader::catch_up(std::size_t node) {
-  constexpr int most_pages = 1000;
-  for (int page = 0; page < most_pages && (page == 0 || !is_at_end_); ++page) {
+  constexpr int max_pages = 1000;
+  for (int page = 0; page < max_pages && (page == 0 || !is_at_end_); ++page) {
     cluster_.run_for(page == 0 ? 0 : ms);
     (void)poll(node);
   }

@@ -286,7 +286,7 @@ void Operator::save(std::size_t node, std::uint64_t id) {
     if (problem.empty()) {
       cluster_.judge().saved(node, to);
       cluster_.coverage().hit("branch refused node salvaged");
-    } else if (problem.contains("no longer holds") || ++vain_tries_[id] > most_tries) {
+    } else if (problem.contains("no longer holds") || ++vain_tries_[id] > max_tries) {
       cluster_.coverage().hit("branch salvage comes too late");  // `kvctl export` is left
     } else {
       again();

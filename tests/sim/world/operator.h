@@ -66,7 +66,7 @@ class Operator {
 
   Cluster& cluster_;
   Random random_;
-  static constexpr std::size_t most_tries = 60;
+  static constexpr std::size_t max_tries = 60;
   bool over_ = false;
   std::map<std::size_t, std::string> patients_;      // the nodes with an accident, and its name
   std::map<std::uint64_t, std::size_t> vain_tries_;  // failed salvages by node id

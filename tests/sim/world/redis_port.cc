@@ -47,19 +47,20 @@ Words as_script(const std::vector<wire::Command>& commands) {
 
 // Redis errors differ by text, but the checkers compare their meaning.
 wire::Error error_of(std::string_view text) {
-  const auto says = [&](std::string_view part) {
+  const auto sends = [&](std::string_view part) {
     return text.find(part) != std::string_view::npos;
   };
   // BUSY: a script has taken turns for five seconds (seed 3118).
   const bool is_later = text.starts_with("NOSCRIPT") || text.starts_with("BUSY ");
-  const ErrorCode code = text.starts_with("WRONGTYPE")                    ? ErrorCode::wrong_type
-                         : text.starts_with("LOADING")                    ? ErrorCode::not_ready
-                         : is_later                                       ? ErrorCode::busy
-                         : says("disk is nearly full")                    ? ErrorCode::no_space
-                         : says("work once every member knows")           ? ErrorCode::refused
-                         : says("would overflow")                         ? ErrorCode::overflow
-                         : says("not an integer") || says("not a number") ? ErrorCode::not_a_number
-                                                                          : ErrorCode::bad_request;
+  const ErrorCode code = text.starts_with("WRONGTYPE")           ? ErrorCode::wrong_type
+                         : text.starts_with("LOADING")           ? ErrorCode::not_ready
+                         : is_later                              ? ErrorCode::busy
+                         : sends("disk is nearly full")          ? ErrorCode::no_space
+                         : sends("work once every member knows") ? ErrorCode::refused
+                         : sends("would overflow")               ? ErrorCode::overflow
+                         : sends("not an integer") || sends("not a number")
+                             ? ErrorCode::not_a_number
+                             : ErrorCode::bad_request;
   return {code, std::string(text)};
 }
 
@@ -191,8 +192,8 @@ class RedisPort::LongCommand final : public FiberCommand {
  public:
   LongCommand(RedisPort& door, CommandFn work, Clock clock, const Pace& pace)
       : FiberCommand(std::move(work), std::move(clock), pace,
-                     [&door, most = door.in_turns_->is_steady ? 4 : door.random_.between(2, 40)] {
-                       return static_cast<std::size_t>(door.random_.between(1, most));
+                     [&door, max = door.in_turns_->is_steady ? 4 : door.random_.between(2, 40)] {
+                       return static_cast<std::size_t>(door.random_.between(1, max));
                      }),
         door_(door),
         run_(door.begin_long()),
@@ -224,9 +225,9 @@ class RedisPort::LongCommand final : public FiberCommand {
     return random.chance(0.5) ? 4 * ms : random.chance(0.5) ? 150 * ms : 1'500 * ms;
   }
   void wait() {
-    const std::uint64_t most_us = std::min(pause_us_, door_.in_turns_->longest_pause_us);
+    const std::uint64_t max_us = std::min(pause_us_, door_.in_turns_->longest_pause_us);
     const std::uint64_t delay_us = door_.in_turns_->is_steady ? door_.in_turns_->longest_pause_us
-                                                              : door_.random_.between(200, most_us);
+                                                              : door_.random_.between(200, max_us);
     due_us_ = door_.shell_.now().monotonic_us + delay_us;
     door_.shell_.wake(delay_us);
   }

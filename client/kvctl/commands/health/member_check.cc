@@ -29,7 +29,7 @@ Result<Page> MemberCheck::read_page(std::vector<std::string> args, std::int64_t 
 Result<void> MemberCheck::read_all(const std::function<void(std::uint64_t)>& count) {
   constexpr auto page_time = 250ms;
   std::string cursor;
-  std::chrono::steady_clock::duration least_time{};
+  std::chrono::steady_clock::duration min_time{};
   do {
     const auto begin = std::chrono::steady_clock::now();
     const auto page = TRY(read_page({cursor}, bytes_per_second_ / (1s / page_time)));
@@ -49,11 +49,11 @@ Result<void> MemberCheck::read_all(const std::function<void(std::uint64_t)>& cou
     count(cells_ - before);
     cursor = page.cursor;
     if (!cursor.empty()) {
-      least_time += page_time;
+      min_time += page_time;
       std::this_thread::sleep_until(begin + page_time);
     }
   } while (!cursor.empty());
-  bucket_time_ = least_time / std::max<std::int64_t>(std::ssize(buckets_), 1);
+  bucket_time_ = min_time / std::max<std::int64_t>(std::ssize(buckets_), 1);
   return {};
 }
 

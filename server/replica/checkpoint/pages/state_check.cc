@@ -26,13 +26,13 @@ void write_key(JsonWriter& json, const ObjectKey& key) {
 }  // namespace
 
 bool StateCheck::are_key_hashes_of(std::uint16_t bucket, std::string_view bytes) {
-  std::uint64_t least = 0;
+  std::uint64_t min = 0;
   for (ByteReader in(bytes); !in.at_end();) {
     const auto key_hash = in.be<std::uint64_t>();
-    if (!in.ok() || key_hash < least || key_hash >> bucket_bits != bucket) {
+    if (!in.ok() || key_hash < min || key_hash >> bucket_bits != bucket) {
       return false;
     }
-    least = key_hash + 1;
+    min = key_hash + 1;
   }
   return true;
 }

@@ -11,7 +11,7 @@
 namespace starling::replica {
 namespace {
 
-constexpr std::int64_t least_members = 4;  // with fewer, an index costs more than it saves
+constexpr std::int64_t min_members = 4;  // with fewer, an index costs more than it saves
 constexpr unsigned votes_for_index = 4;
 constexpr std::size_t memory_per_slot = 64U << 10U;
 constexpr std::size_t max_slots = 8192;
@@ -52,7 +52,7 @@ bool ScoreIndexes::admit(const ObjectKey& object, std::int64_t members) {
   if (members >= few_members) {
     return true;
   }
-  if (members < least_members) {
+  if (members < min_members) {
     return false;
   }
   Slot& slot = slot_of(object);

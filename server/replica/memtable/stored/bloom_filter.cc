@@ -64,11 +64,11 @@ void BloomFilter::give_up() {
 }
 
 std::size_t BloomFilter::next_blocks() const {
-  constexpr std::size_t least_blocks = 64;
+  constexpr std::size_t min_blocks = 64;
   const std::size_t last = parts_.empty() ? 0 : parts_.back().blocks.size();
-  const std::size_t usual = std::max(4 * last, least_blocks);
+  const std::size_t usual = std::max(4 * last, min_blocks);
   const std::size_t rest = (max_bytes_ - std::min(max_bytes_, bytes_)) / sizeof(Block);
-  if (rest < std::max(last, least_blocks)) {
+  if (rest < std::max(last, min_blocks)) {
     return 0;
   }
   return rest < 2 * usual ? rest : usual;  // so the last part is the largest

@@ -121,7 +121,7 @@ bool join_hyperloglog(Object& object, const HyperLogLog& more) {
     return false;
   }
   root.join(more);
-  if (!was_spread && root.used() <= HyperLogLog::most_in_root) {
+  if (!was_spread && root.used() <= HyperLogLog::max_in_root) {
     object.create(ObjectType::hyperloglog);
     tx.assign(root_cell(object), root.root());
     return true;

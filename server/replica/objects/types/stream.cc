@@ -31,7 +31,7 @@ class TrimmedEntries {
   // False if neither this entry nor a later one goes.
   bool see(const StreamId& id, const DottedCell& cell) {
     if (!rule_.in_blocks) {
-      const bool goes = rule_.length ? size_ - ids_.size() > *rule_.length : id < rule_.least;
+      const bool goes = rule_.length ? size_ - ids_.size() > *rule_.length : id < rule_.min_id;
       if (goes) {
         ids_.push_back(id);
       }
@@ -56,7 +56,7 @@ class TrimmedEntries {
   // Looks ahead, so that an XADD does not visit a block that stays.
   [[nodiscard]] bool may_begin(const StreamId& id, std::uint64_t number) const {
     if (!rule_.length) {
-      return id < rule_.least;
+      return id < rule_.min_id;
     }
     const std::uint64_t left = size_ - ids_.size();
     const std::uint64_t behind_block = (block_of(number) + 1) * block_size + 1;
@@ -70,7 +70,7 @@ class TrimmedEntries {
       return true;
     }
     const std::uint64_t after = ids_.size() + block.size();
-    const bool goes = rule_.length ? size_ - after >= *rule_.length : block.back() < rule_.least;
+    const bool goes = rule_.length ? size_ - after >= *rule_.length : block.back() < rule_.min_id;
     if (!goes || (rule_.limit > 0 && after > rule_.limit)) {
       return false;
     }

@@ -17,8 +17,8 @@ namespace starling::replica {
 
 // XTRIM: removes the oldest entries.
 struct StreamTrim {
-  std::optional<std::uint64_t> length;  // keep so many entries; nullopt: go by `least`
-  StreamId least;                       // keep the entries from this ID on
+  std::optional<std::uint64_t> length;  // keep so many entries; nullopt: go by `min_id`
+  StreamId min_id;                      // keep the entries from this ID on
   // Redis's `~`: remove whole blocks of 100 entries only, so that not every XADD has to remove one.
   bool in_blocks = false;
   std::uint64_t limit = 0;  // remove at most so many; 0: no limit

@@ -46,7 +46,7 @@ const VersionVector& MemberProgress::durable_at(std::uint64_t node) const {
 // the sealed origin than the members have agreed on. Then the members refuse it, and its log must
 // remain for salvage (R8.2).
 VersionVector MemberProgress::durable_everywhere() const {
-  VersionVector least = group_.durable();
+  VersionVector lowest = group_.durable();
   for (const wire::Member& member : members_.all()) {
     if (member.node == own_.node || member.state != wire::MemberState::active ||
         mutant("truncate_eagerly")) {
@@ -59,9 +59,9 @@ VersionVector MemberProgress::durable_everywhere() const {
     if (sealed_more) {
       return {};
     }
-    least.meet(there);
+    lowest.meet(there);
   }
-  return least;
+  return lowest;
 }
 
 // Nothing is stable while an ended origin is not sealed. Its process may have sent entries that its
@@ -72,7 +72,7 @@ VersionVector MemberProgress::stable() const {
     return group_.applied();
   }
   std::map<std::uint64_t, Origin> living{{own_.node, group_.self()}};
-  VersionVector least = group_.durable();
+  VersionVector lowest = group_.durable();
   for (const wire::Member& member : members_.all()) {
     if (member.node == own_.node || member.state != wire::MemberState::active) {
       continue;
@@ -90,10 +90,10 @@ VersionVector MemberProgress::stable() const {
         return {};
       }
     }
-    least.meet(there);
+    lowest.meet(there);
   }
   VersionVector stable;
-  for (const auto& seal : least.seals()) {
+  for (const auto& seal : lowest.seals()) {
     stable.seal(seal.node, seal.epoch);
   }
   for (const auto& c : group_.applied().components()) {
@@ -104,7 +104,7 @@ VersionVector MemberProgress::stable() const {
     if (process != living.end() && process->second != c.origin && !mutant("stab_ended_epoch")) {
       return {};
     }
-    if (const std::uint64_t n = least.at(c.origin); n > 0) {
+    if (const std::uint64_t n = lowest.at(c.origin); n > 0) {
       stable.advance({c.origin, n});
     }
   }

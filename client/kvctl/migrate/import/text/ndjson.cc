@@ -357,12 +357,12 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
                              line, std::move(base));
   const auto ttl = document.find("ttl_ms");
   if (parsed && ttl != document.end() && !ttl->is_null()) {
-    constexpr std::uint64_t most =
+    constexpr std::uint64_t max =
         std::numeric_limits<std::int64_t>::max() / 2;  // 146 million years
     if (!ttl->is_number_unsigned() || *ttl == 0) {
       return std::unexpected("\"ttl_ms\" must be a number of milliseconds above 0");
     }
-    parsed->ttl_ms = static_cast<std::int64_t>(std::min(ttl->get<std::uint64_t>(), most));
+    parsed->ttl_ms = static_cast<std::int64_t>(std::min(ttl->get<std::uint64_t>(), max));
   }
   if (const auto times = document.find("field_ttl_ms"); parsed && times != document.end()) {
     TRY(add_field_times(*times, *parsed));
