@@ -80,7 +80,7 @@ add_dependencies(test_storage storage_crash_child replica_crash_child)
 
 starling_test(test_disk_format LABEL unit
   SOURCES storage/disk_format_test.cc
-  DEPS starling_resp starling_turns starling_disk)
+  DEPS starling_resp starling_turns starling_disk starling_memory_store)
 target_compile_definitions(test_disk_format PRIVATE STARLING_GOLDEN="${PROJECT_SOURCE_DIR}/tests/golden")
 
 if(NOT STARLING_SANITIZE)  # a sanitizer has an allocator of its own
@@ -160,7 +160,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/transaction_test.cc
     server/replica/two_writers_test.cc
     server/replica/waiting_requests_test.cc
-  DEPS starling_replica)
+  DEPS starling_replica starling_memory_store)
 
 starling_test(test_resp LABEL unit
   SOURCES
@@ -258,7 +258,7 @@ starling_test(test_node LABEL unit
     server/traces/traces_test.cc
     server/config/url_test.cc
     server/runtime/worker_test.cc
-  DEPS starling_node)
+  DEPS starling_node starling_memory_store)
 set_source_files_properties(server/config/config_test.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SAMPLE_CONFIG="${PROJECT_SOURCE_DIR}/deploy/package/kvd.toml")
 

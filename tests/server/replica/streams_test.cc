@@ -166,7 +166,7 @@ TEST_CASE("a long trim leaves no rows that the next command has to count") {
   TestTurns turns([] { return true; });
   const auto trim = [](Transaction& tx) {
     Object object(tx, a_stream);
-    CHECK(Stream(object).trim({.length = 1, .min = {}}) == 999);
+    CHECK(Stream(object).trim({.length = 1, .min_id = {}}) == 999);
   };
   REQUIRE(group->run_cooperatively(trim, {}, turns));
   group.store().snapshot_reads = group.store().scanned_rows = 0;
@@ -302,7 +302,7 @@ class StreamAndModel {
     }
     group_.work([&](Transaction& tx) {
       Object object(tx, a_stream);
-      REQUIRE(Stream(object).trim({.length = length, .min = {}}) == removed);
+      REQUIRE(Stream(object).trim({.length = length, .min_id = {}}) == removed);
     });
   }
 
@@ -377,7 +377,7 @@ TEST_CASE("a stream that is kept short leaves nothing in memory") {
         Stream stream(object);
         const std::vector<std::string_view> fields{"f", "v"};
         stream.add({1000 + ++next, 0}, fields, stream.state());
-        (void)stream.trim({.length = 10, .min = {}});
+        (void)stream.trim({.length = 10, .min_id = {}});
       });
     }
   };
