@@ -60,13 +60,13 @@ class StoredDecoder {
   StoredDecoder(std::string_view bytes, const OriginTable& origins)
       : in_(bytes), origins_(origins) {}
 
-  std::expected<CellValue, std::string> decode(CellKind kind) {
+  Expected<CellValue> decode(CellKind kind) {
     if (in_.u8() != cell_format_version) {
-      return std::unexpected("cell has an unknown format version");
+      return errors::corrupt("cell has an unknown format version");
     }
     CellValue value = is_totals(kind) ? CellValue(totals()) : CellValue(dotted(has_payload(kind)));
     if (!in_.complete()) {
-      return std::unexpected("cell bytes are corrupt");
+      return errors::corrupt("cell bytes are corrupt");
     }
     return value;
   }
@@ -314,7 +314,7 @@ bool append_counted(std::string& out, std::string_view stored, const TotalPart& 
   return true;
 }
 
-std::expected<CellValue, std::string> decode_stored(CellKind kind, std::string_view bytes,
+Expected<CellValue> decode_stored(CellKind kind, std::string_view bytes,
                                                     const OriginTable& origins) {
   return StoredDecoder(bytes, origins).decode(kind);
 }

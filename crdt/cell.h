@@ -3,7 +3,6 @@
 
 #include <array>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,6 +16,7 @@
 #include "crdt/cell_key.h"
 #include "crdt/dotted_cell.h"
 #include "crdt/origin_totals.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -68,7 +68,7 @@ using SiblingHead = std::array<char, 40>;
 [[nodiscard]] std::string_view encode_head(SiblingHead& out, CellKind kind,
                                            const SiblingView& sibling, const OriginTable& origins);
 // Bytes that do not decode are an error, never an absent cell (R3.8).
-[[nodiscard]] std::expected<CellValue, std::string> decode_stored(CellKind kind,
+[[nodiscard]] Expected<CellValue> decode_stored(CellKind kind,
                                                                   std::string_view bytes,
                                                                   const OriginTable& origins);
 

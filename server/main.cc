@@ -77,7 +77,7 @@ int main(int argc, char** argv) {
   starling::Log log;
   auto node = starling::Node::open(*config, log);
   if (!node) {
-    write_text(stderr, "kvd: " + node.error() + "\n");
+    write_text(stderr, "kvd: " + node.error().message + "\n");
     return starling::exit_failed;
   }
   std::set_terminate(usual_handler);

@@ -75,7 +75,7 @@ KVCTL_FOLDERS = {
     "redis": ["os"],
     "os": [],
 }
-EVERYWHERE = ["common/check.h", "common/free_buffer.h", "common/try.h"]
+EVERYWHERE = ["common/check.h", "common/error.h", "common/free_buffer.h", "common/try.h"]
 # Which of our files a folder may include. The first prefix that fits a file decides; "" is every folder of ours.
 BORDERS = [
     ("common/tls/", ["common/text/", "common/tls/"]),

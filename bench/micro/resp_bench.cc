@@ -16,6 +16,7 @@
 #include "bench/micro/forgetful_store.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
+#include "common/error.h"
 
 namespace starling::bench {
 namespace {
@@ -45,7 +46,7 @@ class Node final : public resp::Backend {
   [[nodiscard]] std::uint64_t random() override { return random_.next(); }
   [[nodiscard]] resp::NodeFacts facts() const override { return {}; }
   void log_line(bool, std::string_view) override {}
-  std::expected<void, std::string> change(const NewOptions&) override { return {}; }
+  Expected<void> change(const NewOptions&) override { return {}; }
   void shut_down() override {}
 
   std::size_t end_tick() {

@@ -29,7 +29,7 @@ int run(int argc, char** argv) {
   const bool as_json = asks_for_json(args).value_or(false);
   auto parsed = parse(args);
   if (!parsed) {
-    return wrong_usage(as_json, parsed.error());
+    return wrong_usage(as_json, parsed.error().message);
   }
   const CommandSpec* command = parsed->call.command;
   if (as_json && command == nullptr && !parsed->help) {

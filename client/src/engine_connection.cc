@@ -229,11 +229,11 @@ asio::awaitable<std::optional<Error>> Engine::secure(std::string host) {
   }
   const auto pems = tls::read_pems(files.certificate, files.key, files.authority);
   if (!pems) {
-    co_return tls_setup_error(pems.error());
+    co_return tls_setup_error(pems.error().message);
   }
   const auto context = tls::Context::make(*pems, {});
   if (!context) {
-    co_return tls_setup_error(context.error());
+    co_return tls_setup_error(context.error().message);
   }
   channel_ = tls::Channel::connect(*context, files.server_name.empty() ? host : files.server_name);
   plain_.resize(tls::Channel::room_for(input_.size()));

@@ -125,13 +125,13 @@ X509Owner draft(const std::string& name, std::chrono::days life, EVP_PKEY* key) 
   return drafted ? std::move(certificate) : nullptr;
 }
 
-std::unexpected<std::string> failed() {
-  return std::unexpected("OpenSSL cannot make the certificate: " + take_error());
+errors::Unexpected failed() {
+  return errors::system("OpenSSL cannot make the certificate: " + take_error());
 }
 
 }  // namespace
 
-std::expected<std::vector<Certificate>, std::string> read_certificates(std::string_view pem) {
+Expected<std::vector<Certificate>> read_certificates(std::string_view pem) {
   std::vector<Certificate> found;
   for (const X509Owner& one : read_x509s(pem)) {
     found.push_back({.subject = text_of(X509_get_subject_name(one.get())),
@@ -142,7 +142,7 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
                      .is_authority = X509_check_ca(one.get()) == 1});
   }
   if (found.empty()) {
-    return std::unexpected("there is no certificate in PEM form: " + take_error());
+    return errors::invalid("there is no certificate in PEM form: " + take_error());
   }
   std::size_t blocks = 0;
   for (auto at = pem.find(begin_of_certificate); at != pem.npos;
@@ -150,7 +150,7 @@ std::expected<std::vector<Certificate>, std::string> read_certificates(std::stri
     blocks += at == 0 || pem[at - 1] == '\n' || pem[at - 1] == '-' ? 1 : 0;  // not in a comment
   }
   if (found.size() < blocks) {
-    return std::unexpected("certificate number " + std::to_string(found.size() + 1) +
+    return errors::invalid("certificate number " + std::to_string(found.size() + 1) +
                            " is truncated or corrupt");
   }
   return found;
@@ -184,7 +184,7 @@ bool names_cluster(const std::vector<std::string>& names, std::string_view clust
   });
 }
 
-std::expected<Issued, std::string> make_authority(const std::string& name, std::chrono::days life) {
+Expected<Issued> make_authority(const std::string& name, std::chrono::days life) {
   const KeyOwner key(EVP_EC_gen("P-256"));
   const X509Owner certificate = key ? draft(name, life, key.get()) : nullptr;
   if (!certificate ||
@@ -200,20 +200,20 @@ std::expected<Issued, std::string> make_authority(const std::string& name, std::
   return Issued{pem_of(certificate.get()), pem_of(key.get())};
 }
 
-std::expected<Issued, std::string> issue(const Issued& authority, const Request& request) {
+Expected<Issued> issue(const Issued& authority, const Request& request) {
   const std::vector<X509Owner> issuers = read_x509s(authority.certificate);
   const BioOwner key_text = read_from(authority.key);
   const KeyOwner issuer_key(PEM_read_bio_PrivateKey(key_text.get(), nullptr, nullptr, nullptr));
   if (issuers.empty() || !issuer_key ||
       X509_check_private_key(issuers.front().get(), issuer_key.get()) != 1) {
     (void)take_error();
-    return std::unexpected("the certificate and the key of the CA do not match");
+    return errors::invalid("the certificate and the key of the CA do not match");
   }
   std::string names;
   for (const std::string& name : request.names) {
     const bool address = is_address(name);
     if (!address && !is_plain_name(name)) {
-      return std::unexpected("\"" + name + "\" is neither a DNS name nor an IP address");
+      return errors::invalid("\"" + name + "\" is neither a DNS name nor an IP address");
     }
     names += (names.empty() ? "" : ",") + std::string(address ? "IP:" : "DNS:") + name;
   }
@@ -233,7 +233,7 @@ std::expected<Issued, std::string> issue(const Issued& authority, const Request&
   return Issued{pem_of(certificate.get()), pem_of(key.get())};
 }
 
-std::expected<std::string, std::string> to_pkcs12(const Issued& issued, const std::string& name,
+Expected<std::string> to_pkcs12(const Issued& issued, const std::string& name,
                                                   const std::string& password) {
   const std::vector<X509Owner> certificates = read_x509s(issued.certificate);
   const KeyOwner key(

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <chrono>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::tls {
 
@@ -19,7 +20,7 @@ struct Certificate {
 };
 
 // The certificates in a PEM text, in their order. The error is a sentence about the text.
-[[nodiscard]] std::expected<std::vector<Certificate>, std::string> read_certificates(
+[[nodiscard]] Expected<std::vector<Certificate>> read_certificates(
     std::string_view pem);
 
 // Appends the intermediate certificates from `authorities` that the chain in a PEM text lacks.
@@ -36,7 +37,7 @@ struct Issued {
   std::string key;
 };
 
-[[nodiscard]] std::expected<Issued, std::string> make_authority(const std::string& name,
+[[nodiscard]] Expected<Issued> make_authority(const std::string& name,
                                                                 std::chrono::days life);
 
 struct Request {
@@ -46,11 +47,11 @@ struct Request {
 };
 // The certificate is good for clients and for servers. `authority` has the certificate and the key
 // of the authority.
-[[nodiscard]] std::expected<Issued, std::string> issue(const Issued& authority,
+[[nodiscard]] Expected<Issued> issue(const Issued& authority,
                                                        const Request& request);
 
 // A certificate with its key in the format that browsers import (PKCS #12), encrypted.
-[[nodiscard]] std::expected<std::string, std::string> to_pkcs12(const Issued& issued,
+[[nodiscard]] Expected<std::string> to_pkcs12(const Issued& issued,
                                                                 const std::string& name,
                                                                 const std::string& password);
 

@@ -28,17 +28,17 @@ constexpr const char* ciphers_of_1_2 =
 constexpr long longest_chain = 32 << 10;  // bytes of the certificates that another end may show
 constexpr long ticket_life_s = 3600;
 
-std::expected<std::string, std::string> read_pem(const std::string& path) {
+Expected<std::string> read_pem(const std::string& path) {
   if (path.empty()) {
     return {};
   }
   std::ifstream in(path, std::ios::binary);
   std::string text{std::istreambuf_iterator<char>(in), {}};
   if (!in.is_open() || in.bad()) {
-    return std::unexpected(path + ": " + std::strerror(errno));
+    return errors::system(path + ": " + std::strerror(errno));
   }
   if (!text.contains("-----BEGIN ")) {
-    return std::unexpected(path + ": is not a PEM file");
+    return errors::invalid(path + ": is not a PEM file");
   }
   return text;
 }
@@ -46,42 +46,42 @@ std::expected<std::string, std::string> read_pem(const std::string& path) {
 // Without this function OpenSSL would ask for the password of a key on the terminal.
 int no_password(char*, int, int, void*) { return -1; }
 
-std::expected<void, std::string> use_certificate(SSL_CTX* context, const Pems& pems) {
+Expected<void> use_certificate(SSL_CTX* context, const Pems& pems) {
   const std::vector<X509Owner> chain = read_x509s(pems.certificate);
   if (chain.empty()) {
-    return std::unexpected("the certificate cannot be read: " + take_error());
+    return errors::invalid("the certificate cannot be read: " + take_error());
   }
   if (SSL_CTX_use_certificate(context, chain.front().get()) != 1) {
-    return std::unexpected("the certificate cannot be used: " + take_error());
+    return errors::invalid("the certificate cannot be used: " + take_error());
   }
   for (std::size_t i = 1; i < chain.size(); ++i) {
     if (SSL_CTX_add1_chain_cert(context, chain[i].get()) != 1) {
-      return std::unexpected("an intermediate certificate cannot be used: " + take_error());
+      return errors::invalid("an intermediate certificate cannot be used: " + take_error());
     }
   }
   const BioOwner bio = read_from(pems.key);
   const KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, &no_password, nullptr));
   if (!key) {
-    return std::unexpected("the key cannot be read (a key with a password is not supported): " +
+    return errors::invalid("the key cannot be read (a key with a password is not supported): " +
                            take_error());
   }
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1) {
     (void)take_error();
-    return std::unexpected("the key does not belong to the certificate");
+    return errors::invalid("the key does not belong to the certificate");
   }
   return {};
 }
 
-std::expected<void, std::string> use_authority(SSL_CTX* context, const std::string& pem) {
+Expected<void> use_authority(SSL_CTX* context, const std::string& pem) {
   if (pem.empty()) {
     if (SSL_CTX_set_default_verify_paths(context) != 1) {
-      return std::unexpected("the system's CA certificates cannot be read: " + take_error());
+      return errors::system("the system's CA certificates cannot be read: " + take_error());
     }
     return {};
   }
   const std::vector<X509Owner> authorities = read_x509s(pem);
   if (authorities.empty()) {
-    return std::unexpected("the CA certificate cannot be read: " + take_error());
+    return errors::invalid("the CA certificate cannot be read: " + take_error());
   }
   for (const X509Owner& authority : authorities) {
     X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority.get());
@@ -178,7 +178,7 @@ void apply(SSL_CTX* context, const Rules& rules) {
 
 }  // namespace
 
-std::expected<Pems, std::string> read_pems(const std::string& certificate, const std::string& key,
+Expected<Pems> read_pems(const std::string& certificate, const std::string& key,
                                            const std::string& authority) {
   Pems pems;
   for (const auto& [path, text] :
@@ -190,11 +190,11 @@ std::expected<Pems, std::string> read_pems(const std::string& certificate, const
   return pems;
 }
 
-std::expected<Context, std::string> Context::make(const Pems& pems, const Rules& rules) {
+Expected<Context> Context::make(const Pems& pems, const Rules& rules) {
   std::shared_ptr<SSL_CTX> context(SSL_CTX_new(TLS_method()), &SSL_CTX_free);
   if (!context || SSL_CTX_set_ciphersuites(context.get(), ciphers_of_1_3) != 1 ||
       SSL_CTX_set_cipher_list(context.get(), ciphers_of_1_2) != 1) {
-    return std::unexpected("OpenSSL cannot be used: " + take_error());
+    return errors::system("OpenSSL cannot be used: " + take_error());
   }
   apply(context.get(), rules);
   if (!pems.certificate.empty() || !pems.key.empty()) {

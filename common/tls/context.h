@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 struct ssl_ctx_st;
 
@@ -21,7 +22,7 @@ struct Pems {
 };
 
 // Reads the three files. An empty path gives an empty text. The error names the file.
-[[nodiscard]] std::expected<Pems, std::string> read_pems(const std::string& certificate,
+[[nodiscard]] Expected<Pems> read_pems(const std::string& certificate,
                                                          const std::string& key,
                                                          const std::string& authority);
 
@@ -47,7 +48,7 @@ struct Verification {
 class Context {
  public:
   // The error is a sentence that names the wrong part.
-  [[nodiscard]] static std::expected<Context, std::string> make(const Pems& pems,
+  [[nodiscard]] static Expected<Context> make(const Pems& pems,
                                                                 const Rules& rules);
 
   // Checks a chain in PEM form as a handshake would if the other end showed it in this role.

@@ -25,40 +25,40 @@ bool parse_v4(std::string_view host, in_addr& out) {
 
 }  // namespace
 
-std::expected<Address, std::string> parse_address(std::string_view text) {
+Expected<Address> parse_address(std::string_view text) {
   std::string_view host;
   std::string_view port;
   if (text.starts_with('[')) {
     const auto end = text.find("]:");
     if (end == std::string_view::npos) {
-      return std::unexpected("is not an address; write [IPV6]:PORT");
+      return errors::invalid("is not an address; write [IPV6]:PORT");
     }
     host = text.substr(1, end - 1);
     port = text.substr(end + 2);
     if (in6_addr ignored; !parse_v6(host, ignored)) {
-      return std::unexpected("has no IPv6 address between its brackets");
+      return errors::invalid("has no IPv6 address between its brackets");
     }
   } else {
     const auto colon = text.rfind(':');
     if (colon == std::string_view::npos) {
-      return std::unexpected("has no port; write HOST:PORT");
+      return errors::invalid("has no port; write HOST:PORT");
     }
     host = text.substr(0, colon);
     port = text.substr(colon + 1);
     if (host.contains(':')) {
-      return std::unexpected("looks like an IPv6 address; write [IPV6]:PORT");
+      return errors::invalid("looks like an IPv6 address; write [IPV6]:PORT");
     }
     if (host.empty()) {
-      return std::unexpected("has no host; write HOST:PORT");
+      return errors::invalid("has no host; write HOST:PORT");
     }
     if (host.size() > max_host_size || !std::ranges::all_of(host, is_name_char)) {
-      return std::unexpected("has no valid host name");
+      return errors::invalid("has no valid host name");
     }
   }
   unsigned number = 0;
   const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), number);
   if (port.empty() || error != std::errc() || end != port.data() + port.size() || number > 65535) {
-    return std::unexpected("has no valid port; allowed: 0 to 65535");
+    return errors::invalid("has no valid port; allowed: 0 to 65535");
   }
   return Address{std::string(host), static_cast<std::uint16_t>(number)};
 }

@@ -2,9 +2,10 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::net {
 
@@ -16,7 +17,7 @@ struct Address {
 };
 
 // The error is the second half of a sentence: "has no port; write HOST:PORT".
-[[nodiscard]] std::expected<Address, std::string> parse_address(std::string_view text);
+[[nodiscard]] Expected<Address> parse_address(std::string_view text);
 [[nodiscard]] std::string to_string(const Address& address);
 
 // Both are false for host names other than localhost.

@@ -74,7 +74,7 @@ class Reader {
     }
     auto parsed = net::parse_address(*text);
     if (!parsed) {
-      complain(flag, *text, parsed.error() + (may_be_off ? ", or off" : ""));
+      complain(flag, *text, parsed.error().message + (may_be_off ? ", or off" : ""));
     } else if (!may_be_off && parsed->port == 0) {
       complain(flag, *text, "has port 0; allowed: 1 to 65535");
     } else {
@@ -87,7 +87,7 @@ class Reader {
       if (const auto parsed = parse_size(*text, min, max)) {
         out = *parsed;
       } else {
-        complain(flag, *text, parsed.error());
+        complain(flag, *text, parsed.error().message);
       }
     }
   }
@@ -167,7 +167,7 @@ void read_peers(Reader& reader, const char* flag, std::vector<std::string>& peer
     const std::string_view one = rest.substr(0, comma);
     const auto parsed = net::parse_address(one);
     if (!parsed) {
-      reader.complain(flag, one, parsed.error() + "; several are separated by commas");
+      reader.complain(flag, one, parsed.error().message + "; several are separated by commas");
       return;
     }
     if (parsed->port == 0) {
@@ -208,7 +208,7 @@ void read_shard(Reader& reader, Config& config) {
   const auto name = reader.find_value("--shard");
   if (const auto text = reader.find_value("--slots")) {
     if (auto slots = shard::Slots::parse(*text); !slots) {
-      reader.complain("--slots", *text, "is invalid: " + slots.error());
+      reader.complain("--slots", *text, "is invalid: " + slots.error().message);
     } else if (!name) {
       reader.complain("--slots", *text, "needs --shard, the name of the new shard");
     } else {
@@ -259,7 +259,7 @@ void read_traces(Reader& reader, Config& config) {
       url->path = url->path == "/" ? "/v1/traces" : url->path;
       config.traces = std::move(*url);
     } else {
-      reader.complain("--traces", *text, url.error());
+      reader.complain("--traces", *text, url.error().message);
     }
   }
   reader.number("--trace-one-in", config.trace_one_in, 0, 1'000'000'000);
@@ -429,13 +429,13 @@ std::expected<GivenValues, Farewell> read_command_line(std::vector<std::string> 
 
 }  // namespace
 
-std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std::uint64_t min,
+Expected<std::uint64_t> parse_size(std::string_view text, std::uint64_t min,
                                                      std::uint64_t max) {
   const std::string range = "allowed: " + size_text(min) + " to " + size_text(max);
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
   if (text.empty() || error != std::errc()) {
-    return std::unexpected("is not a size such as 64M; " + range);
+    return errors::invalid("is not a size such as 64M; " + range);
   }
   std::string suffix(text.substr(static_cast<std::size_t>(end - text.data())));
   std::ranges::transform(suffix, suffix.begin(), [](char c) {
@@ -449,11 +449,11 @@ std::expected<std::uint64_t, std::string> parse_size(std::string_view text, std:
   }
   const auto unit = std::ranges::find(units, suffix, &Unit::suffix);
   if (unit == units.end()) {
-    return std::unexpected("is not a size such as 64M; " + range);
+    return errors::invalid("is not a size such as 64M; " + range);
   }
   if (number > UINT64_MAX / unit->bytes || number * unit->bytes < min ||
       number * unit->bytes > max) {
-    return std::unexpected("is out of range; " + range);
+    return errors::invalid("is out of range; " + range);
   }
   return number * unit->bytes;
 }
@@ -467,7 +467,7 @@ std::string size_text(std::uint64_t bytes) {
   return std::to_string(bytes) + std::string(units[unit].suffix);
 }
 
-std::expected<Config, std::string> configure(GivenValues given, const Host& host) {
+Expected<Config> configure(GivenValues given, const Host& host) {
   Config config;
   config.name = host.name;
   Reader reader(given);
@@ -539,13 +539,13 @@ std::expected<Config, std::string> configure(GivenValues given, const Host& host
   config.accept_loss = reader.toggle("--accept-loss");
   check_ports(reader, config);
   if (reader.problem()) {
-    return std::unexpected(*reader.problem());
+    return errors::invalid(*reader.problem());
   }
   config.given = std::move(given);
   return config;
 }
 
-std::expected<Config, std::string> configure(const std::vector<std::string>& args,
+Expected<Config> configure(const std::vector<std::string>& args,
                                              GivenValues of_file, const Host& host) {
   GivenValues given = read_command_line(args).value_or(GivenValues());
   given.erase("--config");
@@ -569,13 +569,13 @@ std::expected<Config, Farewell> parse_command_line(std::vector<std::string> args
   if (file) {
     auto read = read_config_file(*file);
     if (!read) {
-      return std::unexpected(mistake(read.error()));
+      return std::unexpected(mistake(read.error().message));
     }
     given.merge(*read);  // flags win
   }
   auto config = configure(std::move(given), host);
   if (!config) {
-    return std::unexpected(mistake(config.error()));
+    return std::unexpected(mistake(config.error().message));
   }
   if (only_check) {
     if (const auto problem = check_files == nullptr ? std::nullopt : check_files(*config)) {

@@ -17,6 +17,7 @@
 #include "server/config/url.h"
 #include "server/replica/base/config.h"
 #include "server/resp/settings.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -109,9 +110,9 @@ struct Farewell {
 
 // Checks the values and fills in the defaults. The error is a sentence that begins with the place
 // of the wrong value.
-[[nodiscard]] std::expected<Config, std::string> configure(GivenValues given, const Host& host);
+[[nodiscard]] Expected<Config> configure(GivenValues given, const Host& host);
 // The same for a valid command line, if its file had these values.
-[[nodiscard]] std::expected<Config, std::string> configure(const std::vector<std::string>& args,
+[[nodiscard]] Expected<Config> configure(const std::vector<std::string>& args,
                                                            GivenValues of_file, const Host& host);
 
 // For --check-config: returns the first problem of the files that a configuration names.
@@ -123,7 +124,7 @@ using CheckFiles = std::optional<std::string> (*)(const Config&);
                                                                  CheckFiles check_files = nullptr);
 
 // "64M", "64m", "64MiB", "64MB" and "67108864" are the same. The error gives the allowed range.
-[[nodiscard]] std::expected<std::uint64_t, std::string> parse_size(std::string_view text,
+[[nodiscard]] Expected<std::uint64_t> parse_size(std::string_view text,
                                                                    std::uint64_t min,
                                                                    std::uint64_t max);
 [[nodiscard]] std::string size_text(std::uint64_t bytes);

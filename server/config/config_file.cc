@@ -71,7 +71,7 @@ std::string wanted(const Flag& flag) {
 
 }  // namespace
 
-std::expected<GivenValues, std::string> parse_config_text(std::string_view text,
+Expected<GivenValues> parse_config_text(std::string_view text,
                                                           const std::string& path) {
   const auto at = [&](const toml::source_region& region) {
     return path + ", line " + std::to_string(region.begin.line) + ": ";
@@ -102,19 +102,19 @@ std::expected<GivenValues, std::string> parse_config_text(std::string_view text,
       }
     }
     if (!first_problem.empty()) {
-      return std::unexpected(first_problem);
+      return errors::invalid(first_problem);
     }
     return given;
   } catch (const toml::parse_error& error) {
-    return std::unexpected(at(error.source()) +
+    return errors::invalid(at(error.source()) +
                            "this is not TOML: " + std::string(error.description()));
   }
 }
 
-std::expected<GivenValues, std::string> read_config_file(const std::string& path) {
+Expected<GivenValues> read_config_file(const std::string& path) {
   const auto text = read_text_file(path);
   if (!text) {
-    return std::unexpected("--config \"" + path + "\" " + text.error());
+    return errors::prefixed("--config \"" + path + "\" ", text.error());
   }
   return parse_config_text(*text, path);
 }

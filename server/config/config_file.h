@@ -5,18 +5,18 @@
 //   allow-faults = true
 #pragma once
 
-#include <expected>
 #include <string>
 #include <string_view>
 
 #include "server/config/flags.h"
+#include "common/error.h"
 
 namespace starling {
 
 // The error is a sentence that begins with the place of the mistake.
-[[nodiscard]] std::expected<GivenValues, std::string> read_config_file(const std::string& path);
+[[nodiscard]] Expected<GivenValues> read_config_file(const std::string& path);
 // `path` is only for the places of values and errors.
-[[nodiscard]] std::expected<GivenValues, std::string> parse_config_text(std::string_view text,
+[[nodiscard]] Expected<GivenValues> parse_config_text(std::string_view text,
                                                                         const std::string& path);
 
 }  // namespace starling

@@ -103,15 +103,15 @@ std::string rewritten_config(std::string_view text, const GivenValues& changes) 
   return out;
 }
 
-std::expected<void, std::string> rewrite_config_file(const Config& config, const Host& host,
+Expected<void> rewrite_config_file(const Config& config, const Host& host,
                                                      const GivenValues& changes) {
   const std::string& path = config.file;
   const auto failed = [&](const std::string& what) {
-    return std::unexpected("the file " + path + " " + what);
+    return errors::invalid("the file " + path + " " + what);
   };
   const auto before = read_text_file(path);
   if (!before) {
-    return failed(before.error());
+    return failed(before.error().message);
   }
   const std::string after = rewritten_config(*before, changes);
   const auto parsed = parse_config_text(after, path);
@@ -119,10 +119,10 @@ std::expected<void, std::string> rewrite_config_file(const Config& config, const
       parsed ? configure(config.args, *parsed, host) : std::unexpected(parsed.error());
   if (!checked) {
     return failed("stays as it is, because kvd could not start with the result; edit it by hand: " +
-                  checked.error());
+                  checked.error().message);
   }
   if (const auto replaced = replace_text_file(path, after); !replaced) {
-    return failed(replaced.error());
+    return failed(replaced.error().message);
   }
   return {};
 }

@@ -1,12 +1,12 @@
 // CONFIG REWRITE: puts settings that were changed while kvd runs into its configuration file.
 #pragma once
 
-#include <expected>
 #include <string>
 #include <string_view>
 
 #include "server/config/config.h"
 #include "server/config/flags.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -17,7 +17,7 @@ namespace starling {
 
 // The error is a sentence. The file is replaced as a whole by one with which kvd can start, or
 // stays as it was.
-[[nodiscard]] std::expected<void, std::string> rewrite_config_file(const Config& config,
+[[nodiscard]] Expected<void> rewrite_config_file(const Config& config,
                                                                    const Host& host,
                                                                    const GivenValues& changes);
 

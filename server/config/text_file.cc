@@ -16,10 +16,10 @@
 
 namespace starling {
 
-std::expected<std::string, std::string> read_text_file(const std::string& path,
+Expected<std::string> read_text_file(const std::string& path,
                                                        std::size_t max_mib) {
   const auto failed = [] {
-    return std::unexpected("cannot be read: " + std::generic_category().message(errno));
+    return errors::system("cannot be read: " + std::generic_category().message(errno));
   };
   const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
                                                              &std::fclose);
@@ -31,7 +31,7 @@ std::expected<std::string, std::string> read_text_file(const std::string& path,
   while (const std::size_t size = std::fread(part.data(), 1, part.size(), file.get())) {
     text.append(part.data(), size);
     if (text.size() > max_mib << 20) {
-      return std::unexpected("has more than " + std::to_string(max_mib) +
+      return errors::invalid("has more than " + std::to_string(max_mib) +
                              " MiB; is it the right file?");
     }
   }
@@ -39,12 +39,12 @@ std::expected<std::string, std::string> read_text_file(const std::string& path,
     return failed();
   }
   if (is_utf16(text)) {
-    return std::unexpected(std::string(utf16_problem));
+    return errors::invalid(std::string(utf16_problem));
   }
   return text;
 }
 
-std::expected<void, std::string> replace_text_file(const std::string& path, std::string_view text,
+Expected<void> replace_text_file(const std::string& path, std::string_view text,
                                                    std::optional<mode_t> mode) {
   std::error_code is_missing;
   const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
@@ -53,7 +53,7 @@ std::expected<void, std::string> replace_text_file(const std::string& path, std:
   auto file =
       AtomicFile::create(real, real + "." + std::to_string(std::random_device()()) + ".tmp", 0600);
   if (!file) {
-    return std::unexpected("cannot be written; kvd needs permission to write in its directory: " +
+    return errors::system("cannot be written; kvd needs permission to write in its directory: " +
                            file.error().message());
   }
   if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
@@ -65,7 +65,7 @@ std::expected<void, std::string> replace_text_file(const std::string& path, std:
   }
   const FileResult written = file->append(text);
   if (const FileResult done = written ? file->commit() : written; !done) {
-    return std::unexpected("cannot be replaced: " + done.error().message());
+    return errors::system("cannot be replaced: " + done.error().message());
   }
   return {};
 }

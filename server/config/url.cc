@@ -12,14 +12,14 @@ constexpr std::string_view tls_scheme = "https://";
 
 }  // namespace
 
-std::expected<Url, std::string> parse_url(std::string_view text) {
+Expected<Url> parse_url(std::string_view text) {
   Url url;
   url.tls = text.starts_with(tls_scheme);
   if (!url.tls && !text.starts_with(plain_scheme)) {
-    return std::unexpected("is no URL; write http://HOST:PORT or https://HOST:PORT");
+    return errors::invalid("is no URL; write http://HOST:PORT or https://HOST:PORT");
   }
   if (!std::ranges::all_of(text, [](char c) { return c > ' ' && c <= '~'; })) {
-    return std::unexpected("has a character that a URL cannot have; write it as %20");
+    return errors::invalid("has a character that a URL cannot have; write it as %20");
   }
   text.remove_prefix((url.tls ? tls_scheme : plain_scheme).size());
   const std::size_t end = std::min(text.find_first_of("/?#"), text.size());
@@ -29,7 +29,7 @@ std::expected<Url, std::string> parse_url(std::string_view text) {
     url.path.insert(0, 1, '/');
   }
   if (address.contains('@')) {
-    return std::unexpected("has a user or a password, which are not sent; leave them out");
+    return errors::invalid("has a user or a password, which are not sent; leave them out");
   }
   const std::size_t colon = address.rfind(':');
   if (colon == std::string::npos || address.ends_with(']')) {

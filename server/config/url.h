@@ -1,11 +1,11 @@
 // Parses URLs such as "http://collector:4318/v1/traces".
 #pragma once
 
-#include <expected>
 #include <string>
 #include <string_view>
 
 #include "server/config/address.h"
+#include "common/error.h"
 
 namespace starling::http {
 
@@ -17,7 +17,7 @@ struct Url {
 };
 
 // The error is the second half of a sentence: "is no URL; write http://HOST:PORT".
-[[nodiscard]] std::expected<Url, std::string> parse_url(std::string_view text);
+[[nodiscard]] Expected<Url> parse_url(std::string_view text);
 [[nodiscard]] std::string to_string(const Url& url);
 
 }  // namespace starling::http

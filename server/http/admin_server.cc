@@ -64,7 +64,7 @@ struct AdminServer::Impl {
   Impl& operator=(const Impl&) = delete;
   ~Impl();
 
-  [[nodiscard]] std::expected<void, std::string> start(net::ListenSocket socket);
+  [[nodiscard]] Expected<void> start(net::ListenSocket socket);
   void run();
   void wake() const;
   void renew_certificates();
@@ -109,14 +109,14 @@ void AdminServer::Impl::wake() const {
   (void)!::write(wake_event, &one, sizeof one);
 }
 
-std::expected<void, std::string> AdminServer::Impl::start(net::ListenSocket socket) {
+Expected<void> AdminServer::Impl::start(net::ListenSocket socket) {
   wake_event = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wake_event < 0) {
-    return std::unexpected(std::string("cannot make an eventfd: ") + std::strerror(errno));
+    return errors::system(std::string("cannot make an eventfd: ") + std::strerror(errno));
   }
   const bool plain = !options.tls || options.tls->allow_plain;
   if ((plain && !daemons.start({})) || (options.tls && !daemons.start(options.tls))) {
-    return std::unexpected("the HTTP library could not be started");
+    return errors::system("the HTTP library could not be started");
   }
   detector.emplace(std::move(socket), options.request_timeout);
   thread = start_thread("http", [this] { run(); });
@@ -223,7 +223,7 @@ void AdminServer::set_tls(HttpTls tls) {
   impl_->wake();
 }
 
-std::expected<std::unique_ptr<AdminServer>, std::string> AdminServer::open(net::ListenSocket socket,
+Expected<std::unique_ptr<AdminServer>> AdminServer::open(net::ListenSocket socket,
                                                                            Options options,
                                                                            StatusBoard& board,
                                                                            Rejections& rejections) {

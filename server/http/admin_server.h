@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <filesystem>
 #include <memory>
 #include <optional>
@@ -14,6 +13,7 @@
 #include "server/net/listen_socket.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
+#include "common/error.h"
 
 namespace starling::http {
 
@@ -31,7 +31,7 @@ class AdminServer {
     std::optional<HttpTls> tls{};  // empty: without TLS
   };
 
-  [[nodiscard]] static std::expected<std::unique_ptr<AdminServer>, std::string> open(
+  [[nodiscard]] static Expected<std::unique_ptr<AdminServer>> open(
       net::ListenSocket socket, Options options, StatusBoard& board, Rejections& rejections);
   AdminServer(const AdminServer&) = delete;
   AdminServer& operator=(const AdminServer&) = delete;

@@ -32,12 +32,12 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
     timer_.expires_after(timeout);
     timer_.async_wait([self = shared_from_this()](std::error_code error) {
       if (!error) {
-        self->end(std::unexpected("no answer in time"));
+        self->end(errors::unavailable("no answer in time"));
       }
     });
     socket_.async_connect(endpoint, [self = shared_from_this()](std::error_code error) {
       if (error) {
-        self->end(std::unexpected(error.message()));
+        self->end(errors::unavailable(error.message()));
       } else {
         self->connected();
       }
@@ -70,7 +70,7 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
           ->begin(endpoint_, timeout_);
       return;
     }
-    end(std::unexpected("the TLS handshake failed: it " +
+    end(errors::unavailable("the TLS handshake failed: it " +
                         (why.empty() ? "closed the connection" : why)));
   }
 
@@ -130,7 +130,7 @@ void Dialer::dial(const std::string& text, DialTls tls, Done done) {
   const auto address = parse_address(text);
   if (!address) {
     asio::post(context_, [done = std::move(done), why = address.error()]() mutable {
-      done(std::unexpected("the address " + why));
+      done(errors::prefixed("the address ", why));
     });
     return;
   }
@@ -174,7 +174,7 @@ void Dialer::looked_up(const std::string& text, Found found) {
   }
   for (Request& request : std::exchange(name.waiting, {})) {
     if (name.endpoints.empty()) {
-      request.done(std::unexpected("the name cannot be resolved: " + error));
+      request.done(errors::unavailable("the name cannot be resolved: " + error));
       continue;
     }
     // Each dial begins with another address, because one may accept connections and never answer.
@@ -194,7 +194,7 @@ void Dialer::try_next(Request request) {
       request.done(std::move(dialed));
       return;
     }
-    request.errors.insert(dialed.error());
+    request.errors.insert(dialed.error().message);
     if (!request.untried.empty()) {
       try_next(std::move(request));
       return;
@@ -203,7 +203,7 @@ void Dialer::try_next(Request request) {
     for (const std::string& error : request.errors) {
       errors.append(errors.empty() ? "" : "; ").append(error);
     }
-    request.done(std::unexpected(errors));
+    request.done(errors::unavailable(errors));
   };
   std::make_shared<Attempt>(context_, sockets_, std::move(tls), std::move(done))
       ->begin(endpoint, timeout_);

@@ -18,10 +18,11 @@
 #include "server/config/address.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tls_connection.h"
+#include "common/error.h"
 
 namespace starling::net {
 
-using Dialed = std::expected<std::unique_ptr<Connection>, std::string>;
+using Dialed = Expected<std::unique_ptr<Connection>>;
 
 struct DialTls {
   TlsLoop* loop = nullptr;

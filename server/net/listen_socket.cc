@@ -56,7 +56,7 @@ ListenSocket::~ListenSocket() {
 
 int ListenSocket::release() { return std::exchange(fd_, -1); }
 
-std::expected<ListenSocket, std::string> listen_on(const Address& address,
+Expected<ListenSocket> listen_on(const Address& address,
                                                    const std::string& flag) {
   const std::string where = flag + " " + to_string(address);
   addrinfo hints{};
@@ -67,13 +67,13 @@ std::expected<ListenSocket, std::string> listen_on(const Address& address,
   const int resolved =
       getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
   if (resolved != 0) {
-    return std::unexpected(where + ": the host name is not known here (" + gai_strerror(resolved) +
+    return errors::system(where + ": the host name is not known here (" + gai_strerror(resolved) +
                            "); write an IP address of this host");
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, &freeaddrinfo);
   const auto failed = [&](const char* doing) {
     const int error = errno;
-    return std::unexpected(where + ": " + doing + ": " + std::strerror(error) + "; " +
+    return errors::system(where + ": " + doing + ": " + std::strerror(error) + "; " +
                            advice(error));
   };
   const int fd = ::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -100,7 +100,7 @@ std::expected<ListenSocket, std::string> listen_on(const Address& address,
   return ListenSocket(listening.release(), std::move(actual));
 }
 
-std::expected<ListenSocket, std::string> listen_on_path(const std::string& path, unsigned mode) {
+Expected<ListenSocket> listen_on_path(const std::string& path, unsigned mode) {
   sockaddr_un address{.sun_family = AF_UNIX, .sun_path = {}};
   path.copy(address.sun_path, sizeof address.sun_path - 1);
   if (is_abandoned_socket(address)) {
@@ -112,7 +112,7 @@ std::expected<ListenSocket, std::string> listen_on_path(const std::string& path,
   if (::bind(listening.fd(), reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0 ||
       ::chmod(path.c_str(), mode) != 0 || ::listen(listening.fd(), SOMAXCONN) != 0) {
     const int error = errno;
-    return std::unexpected("--unixsocket " + path + ": " + std::strerror(error) +
+    return errors::system("--unixsocket " + path + ": " + std::strerror(error) +
                            (error == EADDRINUSE
                                 ? "; another process listens there, or it is no socket"
                                 : "; its directory must exist, and be writable for kvd"));

@@ -1,10 +1,10 @@
 // Opens the listening socket of a listener.
 #pragma once
 
-#include <expected>
 #include <string>
 
 #include "server/config/address.h"
+#include "common/error.h"
 
 namespace starling::net {
 
@@ -32,10 +32,10 @@ class ListenSocket {
 
 // `flag` is the command-line flag of this address. The error names the flag, the address and the
 // likely cause.
-[[nodiscard]] std::expected<ListenSocket, std::string> listen_on(const Address& address,
+[[nodiscard]] Expected<ListenSocket> listen_on(const Address& address,
                                                                  const std::string& flag);
 // Creates a Unix socket with these permissions. It replaces only a socket at which nobody listens.
-[[nodiscard]] std::expected<ListenSocket, std::string> listen_on_path(const std::string& path,
+[[nodiscard]] Expected<ListenSocket> listen_on_path(const std::string& path,
                                                                       unsigned mode);
 
 }  // namespace starling::net

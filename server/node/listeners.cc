@@ -125,7 +125,7 @@ void Listeners::dial(const replica::Dial& dial) {
                                peers_.dialed(id, std::move(*dialed));
                              } else {
                                ++node_.counters.peer_dials_failed;
-                               driver_.step(replica::DialFailed{id, dialed ? "" : dialed.error()});
+                               driver_.step(replica::DialFailed{id, dialed ? "" : dialed.error().message});
                              }
                            });
 }

@@ -44,7 +44,7 @@ void LiveConfig::reload() {
   adopt(std::move(*wanted));
 }
 
-std::expected<void, std::string> LiveConfig::set(const resp::Backend::NewOptions& options) {
+Expected<void> LiveConfig::set(const resp::Backend::NewOptions& options) {
   auto wanted =
       TRY(configure(with_options(config_.given, options), {host_name(), system_memory_bytes_}));
   unsaved_ = with_options(std::move(unsaved_), options);
@@ -52,7 +52,7 @@ std::expected<void, std::string> LiveConfig::set(const resp::Backend::NewOptions
   return {};
 }
 
-std::expected<void, std::string> LiveConfig::save() {
+Expected<void> LiveConfig::save() {
   auto written = rewrite_config_file(config_, {host_name(), system_memory_bytes_}, unsaved_);
   if (written) {
     unsaved_.clear();

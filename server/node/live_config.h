@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <string>
 #include <utility>
@@ -11,6 +10,7 @@
 #include "server/resp/backend.h"
 #include "server/runtime/host.h"
 #include "server/telemetry/log.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -28,9 +28,9 @@ class LiveConfig {
   // Reads the configuration file again, if there is one. An invalid file changes nothing.
   void reload();
   // Changes all of these options or none.
-  [[nodiscard]] std::expected<void, std::string> set(const resp::Backend::NewOptions& options);
+  [[nodiscard]] Expected<void> set(const resp::Backend::NewOptions& options);
   // Writes the changes of `set` to the configuration file.
-  [[nodiscard]] std::expected<void, std::string> save();
+  [[nodiscard]] Expected<void> save();
 
  private:
   void adopt(Config wanted);

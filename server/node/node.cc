@@ -218,7 +218,7 @@ Node::Node(std::unique_ptr<NodeResources> resources)
     : resources_(std::move(resources)), impl_(std::make_unique<Impl>(*resources_)) {}
 Node::~Node() = default;
 
-std::expected<std::unique_ptr<Node>, std::string> Node::open(Config config, Log& log) {
+Expected<std::unique_ptr<Node>> Node::open(Config config, Log& log) {
   auto resources = std::make_unique<NodeResources>(std::move(config), log);
   TRY(resources->open());
   return std::unique_ptr<Node>(new Node(std::move(resources)));

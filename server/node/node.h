@@ -1,13 +1,13 @@
 // A running node. It builds all parts, connects them, and shuts them down in order.
 #pragma once
 
-#include <expected>
 #include <functional>
 #include <memory>
 #include <string>
 
 #include "server/config/config.h"
 #include "server/telemetry/log.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -23,7 +23,7 @@ class Node {
  public:
   // Opens the listening sockets and the data directory, and recovers the data. The error names the
   // problem, its place, the likely cause and a remedy. After an error nothing stays open.
-  [[nodiscard]] static std::expected<std::unique_ptr<Node>, std::string> open(Config config,
+  [[nodiscard]] static Expected<std::unique_ptr<Node>> open(Config config,
                                                                               Log& log);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;

@@ -20,6 +20,7 @@
 #include "server/runtime/driver.h"
 #include "server/runtime/fetcher.h"
 #include "server/security/user_files.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -53,12 +54,12 @@ class RedisBackend final : public resp::Backend {
     node_.log.write(warns ? Log::Level::warning : Log::Level::info, "a script says",
                     {{"text", std::string(line)}});
   }
-  std::expected<void, std::string> change(const NewOptions& options) override {
+  Expected<void> change(const NewOptions& options) override {
     auto changed = node_.live_config.set(options);
     eviction_periods_.follow(node_.config.data_bound);
     return changed;
   }
-  std::expected<void, std::string> rewrite_config() override {
+  Expected<void> rewrite_config() override {
     return node_.config.file.empty() ? Backend::rewrite_config() : node_.live_config.save();
   }
   bool rewrite_state() override { return state_rewrite_.request(); }

@@ -6,7 +6,7 @@
 namespace starling {
 
 // The ports come before the data, so that HTTP answers "starting" while the log is replayed.
-std::expected<void, std::string> NodeResources::open() {
+Expected<void> NodeResources::open() {
   for (const auto step : {&NodeResources::check_file_limit, &NodeResources::read_secrets,
                           &NodeResources::open_ports, &NodeResources::open_data}) {
     TRY((this->*step)());
@@ -14,9 +14,9 @@ std::expected<void, std::string> NodeResources::open() {
   return {};
 }
 
-std::expected<void, std::string> NodeResources::check_file_limit() {
+Expected<void> NodeResources::check_file_limit() {
   if (open_files_limit < fewest_open_files) {
-    return std::unexpected("the limit of open files is " + std::to_string(open_files_limit) +
+    return errors::conflict("the limit of open files is " + std::to_string(open_files_limit) +
                            ", and a node needs at least " + std::to_string(fewest_open_files) +
                            "; raise it with `ulimit -n`, or LimitNOFILE of systemd");
   }
@@ -28,11 +28,11 @@ std::expected<void, std::string> NodeResources::check_file_limit() {
   return {};
 }
 
-std::expected<void, std::string> NodeResources::read_secrets() {
+Expected<void> NodeResources::read_secrets() {
   if (config.tls) {
     auto files = TlsFiles::open(*config.tls, config.cluster, !config.join.empty(), log, rejections);
     if (!files) {
-      return std::unexpected("TLS: " + files.error());
+      return errors::prefixed("TLS: ", files.error());
     }
     tls.emplace(std::move(*files));
   }
@@ -50,7 +50,7 @@ std::expected<void, std::string> NodeResources::read_secrets() {
   return {};
 }
 
-std::expected<void, std::string> NodeResources::open_ports() {
+Expected<void> NodeResources::open_ports() {
   auto bound = TRY(open_sockets(config));
   sockets = std::move(bound);
   ready_line = "ready name=" + config.name + " client=" + address_of(sockets.client) +
@@ -64,20 +64,20 @@ std::expected<void, std::string> NodeResources::open_ports() {
                                            .tls = http_tls()},
                                           status_board, rejections);
     if (!opened) {
-      return std::unexpected("--http: " + opened.error());
+      return errors::prefixed("--http: ", opened.error());
     }
     http = std::move(*opened);
   }
   return {};
 }
 
-std::expected<void, std::string> NodeResources::open_data() {
+Expected<void> NodeResources::open_data() {
   RocksDbOptions options = RocksDbOptions::for_memory(config.memory_bytes);
   options.accept_loss = config.accept_loss;
   options.state_file_bytes = config.state_file_bytes;
   auto opened = RocksDbStore::open(config.data, options);
   if (!opened) {
-    return std::unexpected(opened.error().message);
+    return errors::system(opened.error().message);
   }
   store = std::move(*opened);
   if (const std::error_code error = close_to_others(config.data)) {
@@ -91,7 +91,7 @@ std::expected<void, std::string> NodeResources::open_data() {
   auto recovered = replica::Replica::open(
       *store, replica_config(config, sockets, options.block_cache_bytes), events.loop.now());
   if (!recovered) {
-    return std::unexpected(recovered.error().message);
+    return errors::system(recovered.error().message);
   }
   core = std::move(*recovered);
   return {};

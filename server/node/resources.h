@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,6 +17,7 @@
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
 #include "storage/rocksdb/rocksdb_store.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -25,7 +25,7 @@ namespace starling {
 struct NodeResources {
   NodeResources(Config given, Log& node_log) : log(node_log), live_config(std::move(given), log) {}
 
-  [[nodiscard]] std::expected<void, std::string> open();
+  [[nodiscard]] Expected<void> open();
   [[nodiscard]] std::optional<http::HttpTls> http_tls() const;
   [[nodiscard]] FileBudget file_budget() const {
     return share_files(open_files_limit, config.max_clients);
@@ -50,10 +50,10 @@ struct NodeResources {
   std::unique_ptr<replica::Replica> core;
 
  private:
-  [[nodiscard]] std::expected<void, std::string> check_file_limit();
-  [[nodiscard]] std::expected<void, std::string> read_secrets();
-  [[nodiscard]] std::expected<void, std::string> open_ports();
-  [[nodiscard]] std::expected<void, std::string> open_data();
+  [[nodiscard]] Expected<void> check_file_limit();
+  [[nodiscard]] Expected<void> read_secrets();
+  [[nodiscard]] Expected<void> open_ports();
+  [[nodiscard]] Expected<void> open_data();
 };
 
 }  // namespace starling

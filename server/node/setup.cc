@@ -52,10 +52,10 @@ FileBudget share_files(std::uint64_t limit, std::uint64_t wanted_clients) {
   return {std::min(wanted_clients, left / 2), lingering, peers, static_cast<unsigned>(http)};
 }
 
-std::expected<Sockets, std::string> open_sockets(const Config& config) {
+Expected<Sockets> open_sockets(const Config& config) {
   Sockets sockets;
   const auto open = [](const std::optional<net::Address>& address, const char* flag,
-                       std::optional<net::ListenSocket>& out) -> std::expected<void, std::string> {
+                       std::optional<net::ListenSocket>& out) -> Expected<void> {
     if (address) {
       auto socket = TRY(net::listen_on(*address, flag));
       out.emplace(std::move(socket));

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 
@@ -12,6 +11,7 @@
 #include "server/net/tls_loop.h"
 #include "server/replica/base/config.h"
 #include "server/resp/backend.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -42,7 +42,7 @@ struct Sockets {
   std::optional<net::ListenSocket> unix_socket;
 };
 // The error names the flag, the address and the reason.
-[[nodiscard]] std::expected<Sockets, std::string> open_sockets(const Config& config);
+[[nodiscard]] Expected<Sockets> open_sockets(const Config& config);
 [[nodiscard]] std::string address_of(const std::optional<net::ListenSocket>& socket);
 
 [[nodiscard]] net::TlsLoop::Limits tls_limits(const Config& config);

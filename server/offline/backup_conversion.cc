@@ -62,7 +62,7 @@ Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
 
 Converted convert_in(const fs::path& folder, const replica::BackupContext& context) {
   if (auto received = conversion_pipe::receive_files(folder); !received) {
-    return not_converted(received.error());
+    return not_converted(received.error().message);
   }
   auto state = open_state_folder(folder);
   return state ? write_blocks(std::move(*state), context) : not_converted(state.error().message);

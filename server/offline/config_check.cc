@@ -17,7 +17,7 @@ std::optional<std::string> problem_of_certificates(const Config& config) {
   Rejections rejections(log);
   const auto files =
       TlsFiles::open(*config.tls, config.cluster, !config.join.empty(), log, rejections);
-  return files ? std::nullopt : std::optional("TLS: " + files.error());
+  return files ? std::nullopt : std::optional("TLS: " + files.error().message);
 }
 
 // The directory and its parent may be missing, because people check a file on another machine.
@@ -41,7 +41,7 @@ std::optional<std::string> problem_of_users(const std::string& path) {
   const auto text = read_users_file(path);
   const auto users = text ? resp::parse_users_file(*text, tls::sha256_digits, digests_as_keys)
                           : std::unexpected(text.error());
-  return users ? std::nullopt : std::optional("--acl-file: " + path + ": " + users.error());
+  return users ? std::nullopt : std::optional("--acl-file: " + path + ": " + users.error().message);
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ std::optional<std::string> problem_of_files(const Config& config) {
   }
   if (!config.default_password_file.empty()) {
     if (const auto password = read_password_file(config.default_password_file); !password) {
-      return password.error();
+      return password.error().message;
     }
   }
   return config.acl_file.empty() ? std::nullopt : problem_of_users(config.acl_file);

@@ -15,7 +15,7 @@ namespace starling::conversion_pipe {
 namespace {
 
 namespace fs = std::filesystem;
-using Received = std::expected<void, std::string>;
+using Received = Expected<void>;
 
 constexpr std::size_t piece_bytes = 1 << 20;
 
@@ -40,9 +40,9 @@ Received receive_file(const fs::path& path) {
     file << piece.value_or("");
   }
   if (!file.flush()) {
-    return std::unexpected(cannot_write(path));
+    return errors::corrupt(cannot_write(path));
   }
-  return left ? Received() : std::unexpected(input_ends);
+  return left ? Received() : errors::corrupt(input_ends);
 }
 
 }  // namespace
@@ -69,7 +69,7 @@ Received receive_files(const fs::path& folder) {
   for (;;) {
     const auto name = read_text();
     if (!name || name->contains('/') || name->starts_with('.')) {
-      return std::unexpected(input_ends);
+      return errors::corrupt(input_ends);
     }
     if (name->empty()) {
       return {};

@@ -2,11 +2,12 @@
 // a backup").
 #pragma once
 
-#include <expected>
 #include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::conversion_pipe {
 
@@ -16,7 +17,7 @@ inline constexpr const char* input_ends =
 // Reads the context, or the name of a file.
 [[nodiscard]] std::optional<std::string> read_text();
 // Writes all files of the input into the folder. The error is a sentence.
-[[nodiscard]] std::expected<void, std::string> receive_files(const std::filesystem::path& folder);
+[[nodiscard]] Expected<void> receive_files(const std::filesystem::path& folder);
 // The sentence for the `errno` of a write to TMPDIR.
 [[nodiscard]] std::string cannot_write(const std::filesystem::path& path);
 // An empty block ends the output. Returns false if the reader has gone.

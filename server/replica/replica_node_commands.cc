@@ -51,14 +51,14 @@ ConflictQuery conflict_query(const wire::Command& command) {
 
 wire::Result forget_members(Replicator& replicator, const wire::Command& command) {
   if (auto forgotten = replicator.removal().forget(command.args, command.number == 1); !forgotten) {
-    return wire::Error{wire::ErrorCode::bad_request, std::move(forgotten.error())};
+    return wire::Error{wire::ErrorCode::bad_request, std::move(forgotten.error().message)};
   }
   return wire::Ok{};
 }
 
 wire::Result upgrade_disk_format(Group& group, const Replicator& replicator) {
   if (auto known = replicator.features().check_format_4(); !known) {
-    return wire::Error{wire::ErrorCode::refused, std::move(known.error())};
+    return wire::Error{wire::ErrorCode::refused, std::move(known.error().message)};
   }
   group.require_format_4();
   return wire::Ok{};
@@ -223,7 +223,7 @@ wire::Result Replica::Impl::repair(const wire::Command& command) {
       command.args.empty() ? 0 : replicator_.membership().ready_member_named(command.args[0]);
   if (!source || *source == node_) {
     return wire::Error{wire::ErrorCode::bad_request,
-                       source ? "a node cannot be repaired from itself" : source.error()};
+                       source ? "a node cannot be repaired from itself" : source.error().message};
   }
   if (!transfer_.repair(*source)) {
     return wire::Error{wire::ErrorCode::refused,

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include <vector>
 
 #include "server/replica/replica.h"
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -91,10 +91,10 @@ class Backend {
   // CONFIG SET: changes options of the node, all or none. The error is a sentence that names the
   // option.
   using NewOptions = std::vector<std::pair<std::string, std::string>>;
-  [[nodiscard]] virtual std::expected<void, std::string> change(const NewOptions& options) = 0;
+  [[nodiscard]] virtual Expected<void> change(const NewOptions& options) = 0;
   // CONFIG REWRITE: writes the changed options to the configuration file.
-  [[nodiscard]] virtual std::expected<void, std::string> rewrite_config() {
-    return std::unexpected("The server is running without a config file");
+  [[nodiscard]] virtual Expected<void> rewrite_config() {
+    return errors::conflict("The server is running without a config file");
   }
   // BGREWRITEAOF. Returns false if it waits for an earlier one. A store without files needs only
   // the checkpoint.

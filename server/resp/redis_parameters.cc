@@ -233,7 +233,7 @@ const typename Rows::value_type* find(const Rows& rows, std::string_view name) {
   return found == rows.end() ? nullptr : found;
 }
 
-std::expected<std::string, std::string> choose(const Domain& domain, const std::string& value) {
+Expected<std::string> choose(const Domain& domain, const std::string& value) {
   for (std::string_view left = domain.choices; !left.empty();) {
     const std::string_view one = left.substr(0, left.find(", "));
     if (value == one) {
@@ -241,15 +241,15 @@ std::expected<std::string, std::string> choose(const Domain& domain, const std::
     }
     left.remove_prefix(std::min(one.size() + 2, left.size()));
   }
-  return std::unexpected(domain.choices == yes_no.choices
+  return errors::invalid(domain.choices == yes_no.choices
                              ? "argument must be 'yes' or 'no'"
                              : "argument(s) must be one of the following: " +
                                    std::string(domain.choices));
 }
 
-std::expected<std::string, std::string> between(const Domain& domain, std::int64_t value) {
+Expected<std::string> between(const Domain& domain, std::int64_t value) {
   if (value < domain.min || value > domain.max) {
-    return std::unexpected("argument must be between " + std::to_string(domain.min) + " and " +
+    return errors::invalid("argument must be between " + std::to_string(domain.min) + " and " +
                            std::to_string(domain.max) + " inclusive");
   }
   return std::to_string(value);
@@ -335,7 +335,7 @@ bool RedisParameters::takes_values(std::string_view name) {
   return find(harmless, name) != nullptr;
 }
 
-std::expected<std::string, std::string> RedisParameters::check(std::string_view name,
+Expected<std::string> RedisParameters::check(std::string_view name,
                                                                std::string_view value) {
   const Domain& domain = find(harmless, name)->domain;
   switch (domain.kind) {
@@ -344,21 +344,21 @@ std::expected<std::string, std::string> RedisParameters::check(std::string_view 
     case Domain::Kind::number: {
       const auto parsed = parse_integer(value);
       if (!parsed) {
-        return std::unexpected("argument couldn't be parsed into an integer");
+        return errors::invalid("argument couldn't be parsed into an integer");
       }
       return between(domain, *parsed);
     }
     case Domain::Kind::memory: {
       const auto bytes = parse_memory(value);
       if (!bytes) {
-        return std::unexpected("argument must be a memory value");
+        return errors::invalid("argument must be a memory value");
       }
       return between(domain, static_cast<std::int64_t>(std::min<std::uint64_t>(*bytes, long_max)));
     }
     case Domain::Kind::percentages: {
       const auto parsed = parse_percentages(value);
       if (!parsed) {
-        return std::unexpected("the argument must be percentages between 0 and 100");
+        return errors::invalid("the argument must be percentages between 0 and 100");
       }
       return as_redis_shows(*parsed);
     }
@@ -367,7 +367,7 @@ std::expected<std::string, std::string> RedisParameters::check(std::string_view 
   }
   constexpr std::size_t longest = 4096;
   if (value.size() > longest) {
-    return std::unexpected("argument is longer than " + std::to_string(longest) + " bytes");
+    return errors::invalid("argument is longer than " + std::to_string(longest) + " bytes");
   }
   return std::string(value);
 }

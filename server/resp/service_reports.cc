@@ -71,21 +71,21 @@ bool set_report_field(ServiceReports::Report& report, std::string_view field,
 
 }  // namespace
 
-std::expected<ServiceReports::Name, std::string> ServiceReports::Name::parse(Words words) {
+Expected<ServiceReports::Name> ServiceReports::Name::parse(Words words) {
   const auto is_plain = [](std::string_view word) {
     return !word.empty() && word.size() <= 16 &&
            std::ranges::all_of(word, [](char c) { return c >= 'a' && c <= 'z'; });
   };
   if (words.size() != Name::words || !is_plain(words[0]) || !is_plain(words[1])) {
-    return std::unexpected("the service and its direction must have 1 to 16 lower-case letters");
+    return errors::invalid("the service and its direction must have 1 to 16 lower-case letters");
   }
   const auto db = report_number(words[2]);
   if (!db || *db > UINT8_MAX) {
-    return std::unexpected("the database of a service must be a number from 0 to 255");
+    return errors::invalid("the database of a service must be a number from 0 to 255");
   }
   std::string subject = report_text(words[3]);
   if (subject.size() > max_report_text_bytes) {
-    return std::unexpected("the subject of a service has more than 1000 bytes");
+    return errors::invalid("the subject of a service has more than 1000 bytes");
   }
   return Name{std::string(words[0]), std::string(words[1]), std::to_string(*db),
               std::move(subject)};
@@ -102,12 +102,11 @@ std::uint64_t ServiceReports::Report::lag_ms(std::uint64_t now_us) const {
   return std::min<std::uint64_t>(reported_lag_ms + silence_ms, INT64_MAX);
 }
 
-std::expected<void, std::string> ServiceReports::note(Name name, Words fields,
+Expected<void> ServiceReports::note(Name name, Words fields,
                                                       std::uint64_t now_us) {
   const auto known = reports_.find(name);
   if (known == reports_.end() && reports_.size() >= max_services) {
-    return std::unexpected(
-        "this node already knows 256 services; remove retired ones with CRDT.SERVICES FORGET");
+    return errors::conflict("this node already knows 256 services; remove retired ones with CRDT.SERVICES FORGET");
   }
   Report report{.arrived_us = now_us, .has_arrived = true};
   if (known != reports_.end()) {
@@ -117,7 +116,7 @@ std::expected<void, std::string> ServiceReports::note(Name name, Words fields,
   }
   for (std::size_t i = 0; i + 1 < fields.size(); i += 2) {
     if (!set_report_field(report, fields[i], fields[i + 1])) {
-      return std::unexpected(std::string(fields[i]) + " must be an integer that is not negative");
+      return errors::invalid(std::string(fields[i]) + " must be an integer that is not negative");
     }
   }
   have_names_changed_ = have_names_changed_ || known == reports_.end();

@@ -5,13 +5,14 @@
 #include <compare>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -23,7 +24,7 @@ class ServiceReports {
 
   struct Name {
     static constexpr std::size_t words = 4;
-    [[nodiscard]] static std::expected<Name, std::string> parse(Words words);
+    [[nodiscard]] static Expected<Name> parse(Words words);
     friend auto operator<=>(const Name&, const Name&) = default;
 
     std::string service;
@@ -50,7 +51,7 @@ class ServiceReports {
   };
 
   // `fields` are names and values in turn. After an error nothing has changed.
-  [[nodiscard]] std::expected<void, std::string> note(Name name, Words fields,
+  [[nodiscard]] Expected<void> note(Name name, Words fields,
                                                       std::uint64_t now_us);
   bool forget(const Name& name);
   [[nodiscard]] const std::map<Name, Report>& all() const { return reports_; }

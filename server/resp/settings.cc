@@ -79,22 +79,21 @@ bool belongs_to_node(std::string_view name) {
   return std::ranges::find(names, name) != names.end();
 }
 
-std::expected<void, std::string> check_memory(std::string_view name, std::string_view value) {
+Expected<void> check_memory(std::string_view name, std::string_view value) {
   const auto bytes = parse_memory(value);
   if (!bytes) {
-    return std::unexpected(failed(name, "argument must be a memory value"));
+    return errors::invalid(failed(name, "argument must be a memory value"));
   }
   if (*bytes != 0 &&
       (*bytes < replica::DataBound::min_allowed || *bytes > replica::DataBound::max_allowed)) {
-    return std::unexpected(failed(name, "argument must be 0, or between 1mb and 1073741824gb"));
+    return errors::invalid(failed(name, "argument must be 0, or between 1mb and 1073741824gb"));
   }
   return {};
 }
 
-std::expected<void, std::string> check_policy(std::string_view name, const std::string& policy) {
+Expected<void> check_policy(std::string_view name, const std::string& policy) {
   if (!replica::find_policy(policy)) {
-    return std::unexpected(
-        failed(name, "argument(s) must be one of the following: " + replica::policy_list()));
+    return errors::invalid(failed(name, "argument(s) must be one of the following: " + replica::policy_list()));
   }
   return {};
 }
@@ -129,22 +128,22 @@ bool add_bound_options(Server& server, const NewSettings& wanted, Backend::NewOp
   return waits;
 }
 
-std::expected<void, std::string> check(std::string_view name, std::string_view value,
+Expected<void> check(std::string_view name, std::string_view value,
                                        std::string_view now) {
   if (const NumberSetting* const range = find_number_setting(name)) {
     const auto number = parse_integer(value);
     if (!number) {
-      return std::unexpected(failed(name, "argument couldn't be parsed into an integer"));
+      return errors::invalid(failed(name, "argument couldn't be parsed into an integer"));
     }
     if (*number < range->min || *number > range->max) {
-      return std::unexpected(failed(name, "argument must be between " + std::to_string(range->min) +
+      return errors::invalid(failed(name, "argument must be between " + std::to_string(range->min) +
                                               " and " + std::to_string(range->max) + " inclusive"));
     }
     return {};
   }
   if (name == "notify-keyspace-events") {
-    return are_event_letters(value) ? std::expected<void, std::string>()
-                                    : std::unexpected(failed(name, KeyEvents::not_a_letter));
+    return are_event_letters(value) ? Expected<void>()
+                                    : errors::invalid(failed(name, KeyEvents::not_a_letter));
   }
   if (name == "maxmemory") {
     return check_memory(name, value);
@@ -154,12 +153,12 @@ std::expected<void, std::string> check(std::string_view name, std::string_view v
   }
   if (RedisParameters::takes_values(name)) {
     const auto good = RedisParameters::check(name, value);
-    return good ? std::expected<void, std::string>() : std::unexpected(failed(name, good.error()));
+    return good ? Expected<void>() : errors::invalid(failed(name, good.error().message));
   }
   if (value == now) {
     return {};
   }
-  return std::unexpected(failed(name, "it is '" + std::string(now) +
+  return errors::conflict(failed(name, "it is '" + std::string(now) +
                                           "' as long as the node runs; " +
                                           std::string(RedisParameters::reason(name))));
 }
@@ -207,18 +206,18 @@ void use_settings(Server& server, const LastingSettings& settings) {
   server.client_tracking().set_max_keys(settings.tracked_keys);
 }
 
-std::expected<void, std::string> change_settings(Server& server, const NewSettings& wanted) {
+Expected<void> change_settings(Server& server, const NewSettings& wanted) {
   const auto all = settings(server);
   for (const auto& [name, asked, value] : wanted) {
     if (is_unknown(all, name)) {
-      return std::unexpected("ERR Unknown option or number of arguments for CONFIG SET - '" +
+      return errors::unknown("ERR Unknown option or number of arguments for CONFIG SET - '" +
                              std::string(asked.substr(0, 128)) + "'");
     }
   }
   Backend::NewOptions of_node;
   for (const auto& [name, asked, value] : wanted) {
     if (std::ranges::count(wanted, name, &NewSetting::name) > 1) {
-      return std::unexpected(failed(name, "duplicate parameter"));
+      return errors::invalid(failed(name, "duplicate parameter"));
     }
     const auto found = std::ranges::find(all, name, [](const auto& one) { return one.first; });
     const bool is_of_node = belongs_to_node(name);
@@ -234,7 +233,7 @@ std::expected<void, std::string> change_settings(Server& server, const NewSettin
   const bool is_maxmemory_pending = add_bound_options(server, wanted, of_node);
   if (!of_node.empty()) {
     if (auto changed = server.backend().change(of_node); !changed) {
-      return std::unexpected("ERR CONFIG SET failed - " + changed.error());
+      return errors::prefixed("ERR CONFIG SET failed - ", changed.error());
     }
   }
   server.is_maxmemory_pending = is_maxmemory_pending;

@@ -2,11 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -39,7 +40,7 @@ struct NewSetting {
   std::string_view value;
 };
 using NewSettings = std::vector<NewSetting>;
-[[nodiscard]] std::expected<void, std::string> change_settings(Server& server,
+[[nodiscard]] Expected<void> change_settings(Server& server,
                                                                const NewSettings& wanted);
 
 }  // namespace starling::resp

@@ -12,7 +12,7 @@ namespace starling::resp {
 namespace {
 
 // The lines of a file of users, each as its words.
-std::expected<std::vector<std::vector<std::string_view>>, std::string> lines_of_users(
+Expected<std::vector<std::vector<std::string_view>>> lines_of_users(
     std::string_view text) {
   std::vector<std::vector<std::string_view>> lines;
   for (std::size_t number = 1; !text.empty(); ++number) {
@@ -31,12 +31,12 @@ std::expected<std::vector<std::vector<std::string_view>>, std::string> lines_of_
       continue;
     }
     if (words.size() < 2 || words[0] != "user") {
-      return std::unexpected("line " + std::to_string(number) +
+      return errors::invalid("line " + std::to_string(number) +
                              ": should start with user keyword followed by the username");
     }
     const auto is_same = [&](const auto& known) { return known[1] == words[1]; };
     if (std::ranges::any_of(lines, is_same)) {
-      return std::unexpected("line " + std::to_string(number) + ": Duplicate user '" +
+      return errors::invalid("line " + std::to_string(number) + ": Duplicate user '" +
                              std::string(words[1]) + "' found");
     }
     lines.push_back(std::move(words));
@@ -44,14 +44,14 @@ std::expected<std::vector<std::vector<std::string_view>>, std::string> lines_of_
   return lines;
 }
 
-std::expected<UserMap, std::string> users_in_lines(
+Expected<UserMap> users_in_lines(
     const std::vector<std::vector<std::string_view>>& lines, const DigestOfPassword& digest_of,
     const KeysOfUser& keys_of) {
   UserMap users;
   for (const auto& line : lines) {
     const auto rules = join_selectors(std::span(line).subspan(2));
     if (!rules) {
-      return std::unexpected("Unmatched parenthesis in acl selector starting at '" + rules.error() +
+      return errors::invalid("Unmatched parenthesis in acl selector starting at '" + rules.error().message +
                              "'.");
     }
     User user{std::string(line[1])};
@@ -59,8 +59,8 @@ std::expected<UserMap, std::string> users_in_lines(
       const bool is_plain = rule.starts_with('>') || rule.starts_with('<');
       const std::string digest = is_plain ? digest_of(rule.substr(1)) : "";
       if (const auto applied = user.apply(rule, digest, keys_of(user)); !applied) {
-        return std::unexpected("user '" + user.name + "', '" + rule +
-                               "': " + std::string(applied.error()));
+        return errors::invalid("user '" + user.name + "', '" + rule +
+                               "': " + std::string(applied.error().message));
       }
     }
     users.emplace(user.name, std::move(user));
@@ -70,7 +70,7 @@ std::expected<UserMap, std::string> users_in_lines(
 
 }  // namespace
 
-std::expected<UserMap, std::string> parse_users_file(std::string_view text,
+Expected<UserMap> parse_users_file(std::string_view text,
                                                      const DigestOfPassword& digest_of,
                                                      const KeysOfUser& keys_of) {
   const auto lines = TRY(lines_of_users(without_utf8_mark(text)));

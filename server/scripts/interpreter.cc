@@ -153,30 +153,30 @@ class Interpreter::Impl {
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  std::expected<Function, std::string> compile(std::string_view code, const char* chunk) {
+  Expected<Function> compile(std::string_view code, const char* chunk) {
     // Bytecode could crash the node. The error text is that of Redis, which parses it as source.
     if (code.starts_with(LUA_SIGNATURE[0])) {
-      return std::unexpected(std::string(chunk + 1) + ":1: unexpected symbol near 'char(27)'");
+      return errors::invalid(std::string(chunk + 1) + ":1: unexpected symbol near 'char(27)'");
     }
     const Heap::Limited limited(running_.heap);
     if (luaL_loadbuffer(lua_, code.data(), code.size(), chunk) != 0) {
       std::string error = text_of_top(lua_);
       lua_pop(lua_, 1);
-      return std::unexpected(std::move(error));
+      return errors::invalid(std::move(error));
     }
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, keep_);
     lua_insert(lua_, -2);
     if (lua_pcall(lua_, 1, 1, 0) != 0) {
       std::string error = text_of_top(lua_);
       lua_pop(lua_, 1);
-      return std::unexpected(std::move(error));
+      return errors::invalid(std::move(error));
     }
     const auto function = static_cast<Function>(lua_tointeger(lua_, -1));
     lua_pop(lua_, 1);
     return function;
   }
 
-  std::expected<std::vector<RegisteredFunction>, std::string> load_library(std::string_view code,
+  Expected<std::vector<RegisteredFunction>> load_library(std::string_view code,
                                                                            Host& host) {
     const std::size_t used = memory();
     auto registered = register_functions(code, host);
@@ -241,11 +241,11 @@ class Interpreter::Impl {
     running_.host = nullptr;
   }
 
-  std::expected<std::vector<RegisteredFunction>, std::string> register_functions(
+  Expected<std::vector<RegisteredFunction>> register_functions(
       std::string_view code, Host& host) {
     const auto chunk = compile(code, "@user_function");
     if (!chunk) {
-      return std::unexpected("Error compiling function: " + chunk.error());
+      return errors::prefixed("Error compiling function: ", chunk.error());
     }
     std::vector<RegisteredFunction> registered;
     running_.registered = &registered;
@@ -271,7 +271,7 @@ class Interpreter::Impl {
     for (const RegisteredFunction& function : registered) {
       forget(function.function);
     }
-    return std::unexpected("Error registering functions: " + error);
+    return errors::invalid("Error registering functions: " + error);
   }
 
   static int open(lua_State* lua) {
@@ -358,11 +358,11 @@ Interpreter::Interpreter(Sandbox kind, const Limits& limits, std::uint64_t rando
     : impl_(std::make_unique<Impl>(kind, limits, random_seed)) {}
 Interpreter::~Interpreter() = default;
 
-std::expected<Interpreter::Function, std::string> Interpreter::compile(std::string_view code,
+Expected<Interpreter::Function> Interpreter::compile(std::string_view code,
                                                                        const char* chunk) {
   return impl_->compile(code, chunk);
 }
-std::expected<std::vector<RegisteredFunction>, std::string> Interpreter::load_library(
+Expected<std::vector<RegisteredFunction>> Interpreter::load_library(
     std::string_view code, Host& host) {
   return impl_->load_library(code, host);
 }

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -13,6 +12,7 @@
 #include "server/scripts/host.h"
 #include "server/scripts/registration.h"
 #include "server/scripts/sandbox.h"
+#include "common/error.h"
 
 namespace starling::scripts {
 
@@ -32,12 +32,12 @@ class Interpreter {
 
   using Function = int;  // a reference in Lua's registry
   // `chunk` names the code in error texts. Returns Lua's error text if the code does not compile.
-  [[nodiscard]] std::expected<Function, std::string> compile(std::string_view code,
+  [[nodiscard]] Expected<Function> compile(std::string_view code,
                                                              const char* chunk);
   void forget(Function function);
 
   // Runs the code of a library, which registers functions. The host may stop it.
-  [[nodiscard]] std::expected<std::vector<RegisteredFunction>, std::string> load_library(
+  [[nodiscard]] Expected<std::vector<RegisteredFunction>> load_library(
       std::string_view code, Host& host);
 
   struct Run {

@@ -25,7 +25,7 @@ std::vector<std::string_view> split(std::string_view text, std::string_view sepa
 
 }  // namespace
 
-std::expected<ScriptHead, std::string> script_head(std::string_view script) {
+Expected<ScriptHead> script_head(std::string_view script) {
   ScriptHead head;
   if (!script.starts_with("#!")) {
     return head;
@@ -33,19 +33,19 @@ std::expected<ScriptHead, std::string> script_head(std::string_view script) {
   head.declares = true;
   head.size = script.find('\n');
   if (head.size == std::string_view::npos) {
-    return std::unexpected("Invalid script shebang");
+    return errors::invalid("Invalid script shebang");
   }
   std::deque<std::string> words;
   if (!resp::split_arguments(script.substr(0, head.size), words)) {
-    return std::unexpected("Invalid engine in script shebang");
+    return errors::invalid("Invalid engine in script shebang");
   }
   if (words.front() != "#!lua") {
-    return std::unexpected("Unexpected engine in script shebang: " + words.front());
+    return errors::invalid("Unexpected engine in script shebang: " + words.front());
   }
   constexpr std::string_view flags = "flags=";
   for (std::size_t i = 1; i < words.size(); ++i) {
     if (!words[i].starts_with(flags)) {
-      return std::unexpected("Unknown lua shebang option: " + words[i]);
+      return errors::invalid("Unknown lua shebang option: " + words[i]);
     }
     words[i].erase(0, flags.size());
     if (words[i].empty()) {
@@ -54,7 +54,7 @@ std::expected<ScriptHead, std::string> script_head(std::string_view script) {
     for (const std::string_view name : split(words[i], ",")) {
       const auto* const known = std::ranges::find(script_flag_names, name, &ScriptFlagName::name);
       if (known == script_flag_names.end()) {
-        return std::unexpected("Unexpected flag in script shebang: " + std::string(name));
+        return errors::invalid("Unexpected flag in script shebang: " + std::string(name));
       }
       head.flags |= known->flag;
     }
@@ -62,35 +62,35 @@ std::expected<ScriptHead, std::string> script_head(std::string_view script) {
   return head;
 }
 
-std::expected<std::string, std::string> library_name(std::string_view code) {
+Expected<std::string> library_name(std::string_view code) {
   if (!code.starts_with("#!")) {
-    return std::unexpected("Missing library metadata");
+    return errors::invalid("Missing library metadata");
   }
   const std::size_t end = code.find('\n');
   std::deque<std::string> words;
   if (end == std::string_view::npos || !resp::split_arguments(code.substr(0, end), words)) {
-    return std::unexpected("Invalid library metadata");
+    return errors::invalid("Invalid library metadata");
   }
   std::optional<std::string> name;
   for (std::size_t i = 1; i < words.size(); ++i) {
     constexpr std::string_view option = "name=";
     if (!is_same_word(words[i].substr(0, option.size()), option)) {
-      return std::unexpected("Invalid metadata value given: " + words[i]);
+      return errors::invalid("Invalid metadata value given: " + words[i]);
     }
     if (name) {
-      return std::unexpected("Invalid metadata value, name argument was given multiple times");
+      return errors::invalid("Invalid metadata value, name argument was given multiple times");
     }
     name = words[i].substr(option.size());
   }
   if (!name) {
-    return std::unexpected("Library name was not given");
+    return errors::invalid("Library name was not given");
   }
   if (!is_library_name(*name)) {
-    return std::unexpected(not_a_library_name);
+    return errors::invalid(not_a_library_name);
   }
   const std::string engine = words.front().substr(2);
   if (!is_same_word(engine, "lua")) {
-    return std::unexpected("Engine '" + engine + "' not found");
+    return errors::unknown("Engine '" + engine + "' not found");
   }
   return *name;
 }

@@ -4,9 +4,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::scripts {
 
@@ -39,9 +40,9 @@ struct ScriptHead {
   std::size_t size = 0;  // of the line without its end, so that line numbers stay right
 };
 // The error text is that of Redis.
-[[nodiscard]] std::expected<ScriptHead, std::string> script_head(std::string_view script);
+[[nodiscard]] Expected<ScriptHead> script_head(std::string_view script);
 
 // Returns the name of a library, for example "mylib". The error text is that of Redis.
-[[nodiscard]] std::expected<std::string, std::string> library_name(std::string_view code);
+[[nodiscard]] Expected<std::string> library_name(std::string_view code);
 
 }  // namespace starling::scripts

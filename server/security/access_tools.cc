@@ -8,11 +8,11 @@
 
 namespace starling {
 
-std::expected<std::string, std::string> read_users_file(const std::string& path) {
+Expected<std::string> read_users_file(const std::string& path) {
   constexpr std::size_t max_mib = 256;
   auto text = read_text_file(path, max_mib);
   if (!text) {
-    return std::unexpected("the file " + text.error());
+    return errors::prefixed("the file ", text.error());
   }
   return text;
 }
@@ -40,13 +40,13 @@ void AccessTools::audit(std::string_view action, std::string_view user, std::str
                       {"remote", std::string(remote)}});
 }
 
-std::expected<std::string, std::string> AccessTools::read_users() {
+Expected<std::string> AccessTools::read_users() {
   return read_users_file(users_file_);
 }
 
-std::expected<void, std::string> AccessTools::write_users(std::string_view text) {
+Expected<void> AccessTools::write_users(std::string_view text) {
   if (const auto replaced = replace_text_file(users_file_, text, S_IRUSR | S_IWUSR); !replaced) {
-    return std::unexpected("the file " + users_file_ + " " + replaced.error());
+    return errors::prefixed("the file " + users_file_ + " ", replaced.error());
   }
   return {};
 }

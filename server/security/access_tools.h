@@ -1,7 +1,6 @@
 // Passwords on a thread of their own, and the file of users.
 #pragma once
 
-#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
@@ -11,11 +10,12 @@
 #include "server/runtime/worker.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/metrics.h"
+#include "common/error.h"
 
 namespace starling {
 
 // The text of the file of --acl-file. The error is a sentence without the path.
-[[nodiscard]] std::expected<std::string, std::string> read_users_file(const std::string& path);
+[[nodiscard]] Expected<std::string> read_users_file(const std::string& path);
 
 // Runs on: main thread.
 class AccessTools final : public resp::AccessTools {
@@ -31,8 +31,8 @@ class AccessTools final : public resp::AccessTools {
   void refused_login(std::string_view remote) override;
   void audit(std::string_view action, std::string_view user, std::string_view remote) override;
   [[nodiscard]] std::string users_file() const override { return users_file_; }
-  [[nodiscard]] std::expected<std::string, std::string> read_users() override;
-  [[nodiscard]] std::expected<void, std::string> write_users(std::string_view text) override;
+  [[nodiscard]] Expected<std::string> read_users() override;
+  [[nodiscard]] Expected<void> write_users(std::string_view text) override;
   // Drops the keys that are not derived yet.
   void stop() { worker_.stop(); }
 

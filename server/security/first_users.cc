@@ -34,7 +34,7 @@ FirstUsers::FirstUsers(resp::Server& server, Log& log, std::string_view password
   server_.users().override_default(std::make_shared<const resp::User>("default"));
 }
 
-std::expected<FirstUsers::State, std::string> FirstUsers::resume() {
+Expected<FirstUsers::State> FirstUsers::resume() {
   constexpr std::uint64_t retry_us = 1'000'000;
   const std::uint64_t now_us = server_.backend().now().monotonic_us;
   resp::Users& users = server_.users();
@@ -51,7 +51,7 @@ std::expected<FirstUsers::State, std::string> FirstUsers::resume() {
     std::string error = output.substr(begin, output.find('\r', begin) - begin);
     const bool lacks_file = load_ && !users.are_stored();  // only one password can hold in memory
     if (lacks_file && !awaits_member(server_.backend())) {
-      return std::unexpected(std::move(error));
+      return errors::invalid(std::move(error));
     }
     const bool is_first = std::exchange(retry_at_us_, now_us + retry_us) == 0;
     if (is_first && lacks_file) {
@@ -111,11 +111,11 @@ FirstUsers::State FirstUsers::wait() {
   return key_ == Key::under_way ? State::working : State::waiting;
 }
 
-std::expected<std::string, std::string> read_password_file(const std::string& path) {
+Expected<std::string> read_password_file(const std::string& path) {
   const auto text = read_text_file(path);
   if (!text || bare_line(*text).empty()) {
-    const std::string why = text ? "its first line is empty" : "it " + text.error();
-    return std::unexpected("--default-password-file: " + path + " has no password: " + why);
+    const std::string why = text ? "its first line is empty" : "it " + text.error().message;
+    return errors::invalid("--default-password-file: " + path + " has no password: " + why);
   }
   return std::string(bare_line(*text));
 }

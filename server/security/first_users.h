@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "server/resp/session/session.h"
 #include "server/telemetry/log.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -28,7 +28,7 @@ class FirstUsers {
     done
   };
   // Call it in each tick. The error is that of a command, in a cluster without users.
-  [[nodiscard]] std::expected<State, std::string> resume();
+  [[nodiscard]] Expected<State> resume();
 
  private:
   void send_commands();
@@ -49,6 +49,6 @@ class FirstUsers {
 };
 
 // The first line of the file of --default-password-file.
-[[nodiscard]] std::expected<std::string, std::string> read_password_file(const std::string& path);
+[[nodiscard]] Expected<std::string> read_password_file(const std::string& path);
 
 }  // namespace starling

@@ -56,7 +56,7 @@ TlsFiles::TlsFiles(TlsConfig config, std::string cluster, bool joins, Log& log,
       rejections_(rejections),
       must_suit_members_(joins) {}
 
-std::expected<TlsFiles, std::string> TlsFiles::open(const TlsConfig& config,
+Expected<TlsFiles> TlsFiles::open(const TlsConfig& config,
                                                     const std::string& cluster, bool joins,
                                                     Log& log, Rejections& rejections) {
   TlsFiles files(config, cluster, joins, log, rejections);
@@ -87,10 +87,10 @@ TlsFiles::Stamps TlsFiles::stamps() const {
 }
 
 // Open links would stay, so a wrong certificate would show only at the next connection.
-std::expected<void, std::string> TlsFiles::admit(const tls::Pems& pems, const tls::Context& peers) {
+Expected<void> TlsFiles::admit(const tls::Pems& pems, const tls::Context& peers) {
   const auto clients = tls::Context::make({.authority = pems.authority}, {});
   if (!clients) {
-    return std::unexpected(config_.authority + ": " + clients.error());
+    return errors::prefixed(config_.authority + ": ", clients.error());
   }
   const auto sentence = [&](const std::string& problem) {
     return problem.empty() ? problem
@@ -99,15 +99,14 @@ std::expected<void, std::string> TlsFiles::admit(const tls::Pems& pems, const tl
   };
   const auto [is_signed, problem] = clients->verify(pems.certificate, tls::Role::server);
   if (!problem.empty()) {
-    return std::unexpected(sentence(problem));
+    return errors::invalid(sentence(problem));
   }
   std::string member_problem = sentence(peers.verify(pems.certificate, tls::Role::client).problem);
   if (must_suit_members_ && !member_problem.empty()) {
-    return std::unexpected(member_problem);
+    return errors::invalid(member_problem);
   }
   if (is_signed_ && !is_signed) {
-    return std::unexpected(
-        "no CA in " + config_.authority + " has signed " + config_.certificate +
+    return errors::invalid("no CA in " + config_.authority + " has signed " + config_.certificate +
         "; add the new CA to that file first, or the intermediate one to the certificate");
   }
   is_signed_ = is_signed;
@@ -116,7 +115,7 @@ std::expected<void, std::string> TlsFiles::admit(const tls::Pems& pems, const tl
   return {};
 }
 
-std::expected<void, std::string> TlsFiles::load() {
+Expected<void> TlsFiles::load() {
   loaded_ = seen_ = stamps();
   auto pems = TRY(tls::read_pems(config_.certificate, config_.key, config_.authority));
   const std::string files = config_.certificate + ", " + config_.key + ", " + config_.authority;
@@ -127,11 +126,11 @@ std::expected<void, std::string> TlsFiles::load() {
   const auto peers = tls::Context::make(pems, {.cluster = cluster_});
   const auto authority = tls::read_certificates(pems.authority);
   if (!clients || !peers) {
-    return std::unexpected(files + ": " + (!clients ? clients.error() : peers.error()));
+    return errors::prefixed(files + ": ", !clients ? clients.error() : peers.error());
   }
   if (!own || !authority) {
-    return std::unexpected(!own ? config_.certificate + ": " + own.error()
-                                : config_.authority + ": " + authority.error());
+    return errors::invalid(!own ? config_.certificate + ": " + own.error().message
+                                : config_.authority + ": " + authority.error().message);
   }
   TRY(admit(pems, *peers));
   const auto now = std::chrono::floor<std::chrono::seconds>(std::chrono::system_clock::now());
@@ -166,7 +165,7 @@ bool TlsFiles::poll() {
 
 bool TlsFiles::reload() {
   if (auto loaded = load(); !loaded) {
-    if (std::exchange(refusal_, loaded.error()) != loaded.error()) {
+    if (std::exchange(refusal_, loaded.error().message) != loaded.error().message) {
       log_.warning("the new certificates are not used, the old ones stay: fix the files",
                    {{"error", refusal_}});
     }

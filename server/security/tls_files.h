@@ -4,7 +4,6 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -17,6 +16,7 @@
 #include "server/telemetry/log.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
+#include "common/error.h"
 
 namespace starling {
 
@@ -34,7 +34,7 @@ class TlsFiles {
 
   // The error names the file and the remedy. A node that `joins` needs a certificate that members
   // accept, while a single one may have a certificate for servers only.
-  [[nodiscard]] static std::expected<TlsFiles, std::string> open(const TlsConfig& config,
+  [[nodiscard]] static Expected<TlsFiles> open(const TlsConfig& config,
                                                                  const std::string& cluster,
                                                                  bool joins, Log& log,
                                                                  Rejections& rejections);
@@ -60,8 +60,8 @@ class TlsFiles {
   using Stamps = std::array<Stamp, 3>;
 
   TlsFiles(TlsConfig config, std::string cluster, bool joins, Log& log, Rejections& rejections);
-  [[nodiscard]] std::expected<void, std::string> load();
-  [[nodiscard]] std::expected<void, std::string> admit(const tls::Pems& pems,
+  [[nodiscard]] Expected<void> load();
+  [[nodiscard]] Expected<void> admit(const tls::Pems& pems,
                                                        const tls::Context& peers);
   [[nodiscard]] Stamps stamps() const;
 

@@ -71,7 +71,7 @@ std::string UserFiles::problem_of_acl_file(resp::Users& users) {
   const std::string file = "--acl-file " + acl_file_;
   const auto text = read_users_file(acl_file_);
   if (!text) {
-    return file + ": " + text.error();
+    return file + ": " + text.error().message;
   }
   const auto wanted = resp::parse_users_file(*text, digest_of, keys_of);
   if (!wanted) {
@@ -98,7 +98,7 @@ std::string UserFiles::problem_of_acl_file(resp::Users& users) {
 std::string UserFiles::problem_of_password_file(resp::Users& users) {
   const auto password = read_password_file(password_file_);
   if (!password) {
-    return password.error();
+    return password.error().message;
   }
   const std::string digest = users.keys().digest(*password);
   const auto matches = [&](const resp::Password& stored) {

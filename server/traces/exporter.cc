@@ -126,10 +126,10 @@ void Exporter::deliver(std::span<const Span> batch) {
   }
 }
 
-bool Exporter::must_retry(const std::expected<http::PostAnswer, std::string>& answer,
+bool Exporter::must_retry(const Expected<http::PostAnswer>& answer,
                           std::size_t spans) {
   if (!answer) {
-    note_problem("it " + answer.error());
+    note_problem("it " + answer.error().message);
     return true;
   }
   if (answer->status / 100 == 2) {

@@ -7,7 +7,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
-#include <expected>
 #include <functional>
 #include <mutex>
 #include <span>
@@ -20,6 +19,7 @@
 #include "server/traces/http_post.h"
 #include "server/traces/otlp.h"
 #include "server/traces/span.h"
+#include "common/error.h"
 
 namespace starling::traces {
 
@@ -39,7 +39,7 @@ class Exporter {
   };
   // Sends one request and returns the answer, as HttpPost does.
   struct Line {
-    std::function<std::expected<http::PostAnswer, std::string>(std::string_view body,
+    std::function<Expected<http::PostAnswer>(std::string_view body,
                                                                std::chrono::milliseconds timeout)>
         send;
     std::function<void()> cancel;
@@ -66,7 +66,7 @@ class Exporter {
   // Splits a batch that is too large for the collector, or for a proxy before it.
   void deliver(std::span<const Span> batch);
   // Counts the spans of an answered request. Returns true if it has to be sent again.
-  [[nodiscard]] bool must_retry(const std::expected<http::PostAnswer, std::string>& answer,
+  [[nodiscard]] bool must_retry(const Expected<http::PostAnswer>& answer,
                                 std::size_t spans);
   // Returns false if the exporter stops.
   [[nodiscard]] bool pause(std::chrono::milliseconds time);

@@ -59,7 +59,7 @@ HttpPost::HttpPost(const Url& url, const std::string& content_type)
   }
 }
 
-std::expected<PostAnswer, std::string> HttpPost::send(std::string_view body,
+Expected<PostAnswer> HttpPost::send(std::string_view body,
                                                       std::chrono::milliseconds timeout) {
   CURL* const curl = curl_.get();
   PostAnswer answer;
@@ -70,7 +70,7 @@ std::expected<PostAnswer, std::string> HttpPost::send(std::string_view body,
   curl_easy_setopt(curl, CURLOPT_WRITEDATA, &answer.body);
   const CURLcode code = cancelled_ ? CURLE_ABORTED_BY_CALLBACK : curl_easy_perform(curl);
   if (code != CURLE_OK && code != CURLE_WRITE_ERROR) {
-    return std::unexpected(describe_failure(code));
+    return errors::unavailable(describe_failure(code));
   }
   constexpr curl_off_t max_wait_seconds = 300;
   long status = 0;

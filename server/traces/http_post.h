@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <chrono>
-#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -11,6 +10,7 @@
 #include <curl/curl.h>
 
 #include "server/config/url.h"
+#include "common/error.h"
 
 namespace starling::http {
 
@@ -28,7 +28,7 @@ class HttpPost {
   HttpPost(const Url& url, const std::string& content_type);
 
   // The error is the second half of a sentence about the server: "does not answer in time".
-  [[nodiscard]] std::expected<PostAnswer, std::string> send(std::string_view body,
+  [[nodiscard]] Expected<PostAnswer> send(std::string_view body,
                                                             std::chrono::milliseconds timeout);
   // Ends a running `send` within a second, and all later ones at once.
   void cancel() { cancelled_ = true; }

@@ -130,7 +130,7 @@ TEST_CASE("mistakes are named, and what was meant is suggested") {
   const auto why = [](Words args) {
     const auto parsed = parse(std::move(args));
     REQUIRE_FALSE(parsed.has_value());
-    return parsed.error();
+    return parsed.error().message;
   };
   CHECK(why({"gte", "k"}).contains("did you mean get?"));
   CHECK(why({"get", "k", "--outptu", "json"}).contains("did you mean --output?"));
@@ -202,7 +202,7 @@ TEST_CASE("base64 goes both ways for every length and every byte") {
 TEST_CASE("a line of an export becomes the commands that bring it back") {
   const auto commands = [](std::string_view line) {
     const auto parsed = parse_ndjson(line, 0);
-    REQUIRE_MESSAGE(parsed.has_value(), parsed.error());
+    REQUIRE_MESSAGE(parsed.has_value(), parsed.error().message);
     return parsed->commands;
   };
   CHECK(commands(R"({"db":0,"key":"k","type":"string","value":"v"})")[0] ==
@@ -268,7 +268,7 @@ TEST_CASE("lines that are wrong are refused with a reason") {
     const auto parsed = parse_ndjson(line, 0);
     CHECK_FALSE(parsed.has_value());
     if (!parsed) {
-      CHECK_FALSE(parsed.error().empty());
+      CHECK_FALSE(parsed.error().message.empty());
     }
   }
 }

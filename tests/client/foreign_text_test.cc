@@ -47,7 +47,7 @@ Loaded gathered(const NextRecord& next) {
   Loaded loaded;
   for (Record record; next(record);) {
     if (!record.content) {
-      loaded.error = std::to_string(record.line) + ": " + record.content.error();
+      loaded.error = std::to_string(record.line) + ": " + record.content.error().message;
       break;
     }
     for (const Command& command : record.content->commands) {
@@ -67,7 +67,7 @@ Loaded table(std::string_view text, const std::string& key = "id", const std::st
   RecordShape shape(key, value, 0);
   const auto header = records.header(&shape);
   if (!header) {
-    return {{}, header.error()};
+    return {{}, header.error().message};
   }
   if (const std::string problem = shape.problem_with(*header); !problem.empty()) {
     return {{}, problem};

@@ -42,7 +42,7 @@ std::map<std::string, GoldenKey> golden_keys(const std::string& name, RdbSummary
         key.db = part.db;
         return true;
       });
-  REQUIRE_MESSAGE(summary, summary.error());
+  REQUIRE_MESSAGE(summary, summary.error().message);
   CHECK(summary->checksum != 0);
   CHECK(summary->keys == keys.size());
   rest = *summary;

@@ -57,7 +57,7 @@ Dump read(std::string_view file, std::int64_t now_ms = 0, std::size_t step = 1u 
         dump.parts.push_back(std::move(part));
         return true;
       });
-  summary ? void(dump.summary = std::move(*summary)) : void(dump.error = summary.error());
+  summary ? void(dump.summary = std::move(*summary)) : void(dump.error = summary.error().message);
   return dump;
 }
 

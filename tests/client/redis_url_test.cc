@@ -38,7 +38,7 @@ TEST_CASE("a wrong address is named without its password") {
     CAPTURE(wrong);
     const auto url = parse_redis_url(wrong);
     REQUIRE_FALSE(url);
-    CHECK_FALSE(url.error().contains("secret"));
+    CHECK_FALSE(url.error().message.contains("secret"));
   }
 }
 

@@ -126,14 +126,14 @@ class TreeBuilder {
 
 }  // namespace
 
-std::expected<Value, std::string> parse(std::string_view text, const Charge& charge) {
+Expected<Value> parse(std::string_view text, const Charge& charge) {
   // The library takes a zero byte for the end of the text.
   if (const std::size_t zero = text.find('\0'); zero != std::string_view::npos) {
-    return std::unexpected("zero byte" + line_and_column(text, zero + 1));
+    return errors::invalid("zero byte" + line_and_column(text, zero + 1));
   }
   TreeBuilder builder(text, charge);
   if (!nlohmann::json::sax_parse(text, &builder)) {
-    return std::unexpected(builder.error());
+    return errors::invalid(builder.error());
   }
   return builder.take();
 }

@@ -242,10 +242,10 @@ bool Path::is_static() const {
   });
 }
 
-std::expected<Path, std::string> parse_path(std::string_view text) {
+Expected<Path> parse_path(std::string_view text) {
   namespace pegtl = tao::pegtl;
   if (text.size() > max_path_bytes) {
-    return std::unexpected("JSON path error: the path has " + std::to_string(text.size()) +
+    return errors::invalid("JSON path error: the path has " + std::to_string(text.size()) +
                            " bytes; the limit is " + std::to_string(max_path_bytes));
   }
   PathBuilder path;
@@ -254,7 +254,7 @@ std::expected<Path, std::string> parse_path(std::string_view text) {
         pegtl::memory_input<pegtl::tracking_mode::lazy>(text.data(), text.size(), ""), path);
   } catch (const pegtl::parse_error& error) {
     const std::size_t at = error.positions().front().byte;
-    return std::unexpected("JSON path error at position " + std::to_string(at + 1) + ": " +
+    return errors::invalid("JSON path error at position " + std::to_string(at + 1) + ": " +
                            (!path.problem.empty() ? path.problem
                             : at == text.size()   ? "the path ends too early"
                                                   : "unexpected character"));

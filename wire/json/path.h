@@ -4,12 +4,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::json {
 
@@ -66,6 +67,6 @@ struct Path {
 };
 
 // An error names the position, counted in bytes from 1.
-[[nodiscard]] std::expected<Path, std::string> parse_path(std::string_view text);
+[[nodiscard]] Expected<Path> parse_path(std::string_view text);
 
 }  // namespace starling::json

@@ -17,7 +17,7 @@ std::optional<Slot> parse_slot(std::string_view text) {
 
 }  // namespace
 
-std::expected<Slots, std::string> Slots::parse(std::string_view text) {
+Expected<Slots> Slots::parse(std::string_view text) {
   std::vector<Range> ranges;
   for (std::size_t at = 0; !text.empty() && at <= text.size();) {
     const std::string_view range = text.substr(at, text.find(',', at) - at);
@@ -25,7 +25,7 @@ std::expected<Slots, std::string> Slots::parse(std::string_view text) {
     const auto first = parse_slot(range.substr(0, dash));
     const auto last = dash == std::string_view::npos ? first : parse_slot(range.substr(dash + 1));
     if (!first || !last || *first > *last) {
-      return std::unexpected("\"" + std::string(range.substr(0, 40)) +
+      return errors::invalid("\"" + std::string(range.substr(0, 40)) +
                              "\" is no range of slots; write numbers from 0 to 16383, such as "
                              "0-8191 or 0-99,200");
     }

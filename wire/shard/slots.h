@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "wire/resp/key_slot.h"
+#include "common/error.h"
 
 namespace starling::shard {
 
@@ -30,7 +30,7 @@ class Slots {
   Slots(Slot first, Slot last) : ranges_{{first, last}} {}
   [[nodiscard]] static Slots all() { return {0, last_slot}; }
   // The inverse of `text`. An error is a sentence for people.
-  [[nodiscard]] static std::expected<Slots, std::string> parse(std::string_view text);
+  [[nodiscard]] static Expected<Slots> parse(std::string_view text);
   [[nodiscard]] std::string text() const;
 
   [[nodiscard]] bool contains(Slot slot) const {

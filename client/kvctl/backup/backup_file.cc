@@ -17,6 +17,7 @@
 #include "client/kvctl/os/temporary_file.h"
 #include "common/try.h"
 #include "crdt/varint.h"
+#include "common/error.h"
 
 namespace starling::backup {
 namespace {
@@ -86,11 +87,11 @@ FileProblem corrupt_block(const std::string& path, const IndexEntry& entry, std:
 }
 
 // The error is the end of a sentence.
-std::expected<Block, std::string> block_in(std::string_view section, const IndexEntry& entry) {
+Expected<Block> block_in(std::string_view section, const IndexEntry& entry) {
   const auto content = TRY(decode_section(Section::block, section));
   auto block = decode_block(content);
   if (!block || block->head != entry.head) {
-    return std::unexpected("it does not match the index");
+    return errors::corrupt("it does not match the index");
   }
   return std::move(*block);
 }
@@ -296,7 +297,7 @@ FileResult<BackupFile> BackupFile::open(std::string name, std::unique_ptr<ByteSo
   if (!index) {
     return std::unexpected(
         damage(name, fmt::format("the index of {} at byte {} is corrupt: {}", name, index_at,
-                                 section ? "it does not decode" : section.error())));
+                                 section ? "it does not decode" : section.error().message)));
   }
   return BackupFile(std::move(name), std::move(bytes), std::move(*index));
 }
@@ -307,14 +308,14 @@ FileResult<std::string> BackupFile::read(const IndexEntry& entry) const {
   const auto unpack = index_.content() == Content::records ? records_of : piece_of;
   auto records = block ? unpack(*block) : std::unexpected(block.error());
   if (!records) {
-    return std::unexpected(corrupt_block(path_, entry, records.error()));
+    return std::unexpected(corrupt_block(path_, entry, records.error().message));
   }
   return std::move(*records);
 }
 
 FileResult<void> BackupFile::check(const IndexEntry& entry) const {
   if (const auto block = block_in(bytes_->read(entry.offset, entry.size), entry); !block) {
-    return std::unexpected(corrupt_block(path_, entry, block.error()));
+    return std::unexpected(corrupt_block(path_, entry, block.error().message));
   }
   return {};
 }

@@ -90,7 +90,7 @@ void BackupRun::note(std::string_view sentence) const {
 std::optional<cli::Failure> BackupRun::begin_in_directory() {
   auto taken = DirectoryLock::take(order_.target);
   if (!taken) {
-    return failure_of(FileProblem{.what = taken.error(), .where = order_.target}, "backup");
+    return failure_of(FileProblem{.what = taken.error().message, .where = order_.target}, "backup");
   }
   lock_.emplace(std::move(*taken));
   const auto now = std::chrono::system_clock::now().time_since_epoch();

@@ -172,17 +172,17 @@ std::optional<std::string> backup_that_needs(const std::string& path) {
   return std::nullopt;
 }
 
-std::expected<DirectoryLock, std::string> DirectoryLock::take(const std::string& directory) {
+Expected<DirectoryLock> DirectoryLock::take(const std::string& directory) {
   if (::mkdir(directory.c_str(), S_IRWXU) != 0 && errno != EEXIST) {
-    return std::unexpected(fmt::format("cannot create {}: {}", directory, std::strerror(errno)));
+    return errors::system(fmt::format("cannot create {}: {}", directory, std::strerror(errno)));
   }
   const int file = ::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
   if (file < 0) {
-    return std::unexpected(fmt::format("cannot use {}: {}", directory, std::strerror(errno)));
+    return errors::system(fmt::format("cannot use {}: {}", directory, std::strerror(errno)));
   }
   DirectoryLock lock(file);
   if (::flock(file, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-    return std::unexpected("another kvctl writes a backup to " + directory);
+    return errors::conflict("another kvctl writes a backup to " + directory);
   }
   std::error_code error;
   for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end;

@@ -2,13 +2,13 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/kvctl/backup/backup_file.h"
+#include "common/error.h"
 
 namespace starling::backup {
 
@@ -47,7 +47,7 @@ struct ListedBackup {
 class DirectoryLock {
  public:
   // Creates the directory if it does not exist. The error is a sentence.
-  [[nodiscard]] static std::expected<DirectoryLock, std::string> take(const std::string& directory);
+  [[nodiscard]] static Expected<DirectoryLock> take(const std::string& directory);
   DirectoryLock(DirectoryLock&& other) noexcept;
   DirectoryLock& operator=(DirectoryLock&&) = delete;
   DirectoryLock(const DirectoryLock&) = delete;

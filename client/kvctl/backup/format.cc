@@ -88,16 +88,16 @@ std::string encode_section(Section type, std::string_view content) {
   return out;
 }
 
-std::expected<std::string_view, std::string> decode_section(Section type, std::string_view bytes) {
+Expected<std::string_view> decode_section(Section type, std::string_view bytes) {
   ByteReader in(bytes);
   const char found = static_cast<char>(in.u8());
   const std::string_view content = in.take(in.be<std::uint32_t>());
   const auto checksum = in.be<std::uint64_t>();
   if (!in.complete() || found != static_cast<char>(type)) {
-    return std::unexpected("its boundaries are wrong");
+    return errors::corrupt("its boundaries are wrong");
   }
   if (checksum != XXH3_64bits(bytes.data(), bytes.size() - sizeof checksum)) {
-    return std::unexpected("its checksum is wrong");
+    return errors::corrupt("its checksum is wrong");
   }
   return content;
 }
@@ -120,26 +120,26 @@ std::optional<Block> decode_block(std::string_view bytes) {
   return in.ok() ? std::optional(std::move(block)) : std::nullopt;
 }
 
-std::expected<std::string, std::string> records_of(const Block& block) {
+Expected<std::string> records_of(const Block& block) {
   const auto size = static_cast<std::size_t>(block.head.bytes);
   if (ZSTD_getFrameContentSize(block.compressed.data(), block.compressed.size()) != size) {
-    return std::unexpected("its records have the wrong size");
+    return errors::corrupt("its records have the wrong size");
   }
   std::string records(size, '\0');
   const std::size_t done =
       ZSTD_decompress(records.data(), size, block.compressed.data(), block.compressed.size());
   if (ZSTD_isError(done) != 0 || done != size) {
-    return std::unexpected("its records cannot be decompressed");
+    return errors::corrupt("its records cannot be decompressed");
   }
   if (hash_of(records) != block.head.hash) {
-    return std::unexpected("its records have the wrong hash");
+    return errors::corrupt("its records have the wrong hash");
   }
   return records;
 }
 
-std::expected<std::string, std::string> piece_of(const Block& block) {
+Expected<std::string> piece_of(const Block& block) {
   if (head_of_piece(block.compressed) != block.head) {
-    return std::unexpected("its bytes have the wrong hash");
+    return errors::corrupt("its bytes have the wrong hash");
   }
   return std::string(block.compressed);
 }

@@ -3,11 +3,12 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::backup {
 
@@ -28,7 +29,7 @@ inline constexpr std::uint64_t max_block_bytes = 128u << 20;
 [[nodiscard]] std::string encode_section(Section type, std::string_view content);
 // The content of a section that takes all of `bytes`. The error is the end of a sentence: "its
 // checksum is wrong".
-[[nodiscard]] std::expected<std::string_view, std::string> decode_section(Section type,
+[[nodiscard]] Expected<std::string_view> decode_section(Section type,
                                                                           std::string_view bytes);
 
 // The records of some keys that follow each other. The node makes blocks and compresses them. A
@@ -49,8 +50,8 @@ struct Block {
 [[nodiscard]] std::string encode_block(const Block& block);
 [[nodiscard]] std::optional<Block> decode_block(std::string_view bytes);
 // These check size and hash.
-[[nodiscard]] std::expected<std::string, std::string> records_of(const Block& block);
-[[nodiscard]] std::expected<std::string, std::string> piece_of(const Block& block);
+[[nodiscard]] Expected<std::string> records_of(const Block& block);
+[[nodiscard]] Expected<std::string> piece_of(const Block& block);
 
 // The place of a block: a section of one of the files that the backup needs.
 struct IndexEntry {

@@ -67,7 +67,7 @@ FileResult<shard::Slots> slots_of(const BackupFile& file) {
   auto slots = text.empty() ? shard::Slots::all() : shard::Slots::parse(text);
   if (!slots) {
     return std::unexpected(
-        FileProblem{.what = fmt::format("{} is corrupt: {}", file.path(), slots.error()),
+        FileProblem{.what = fmt::format("{} is corrupt: {}", file.path(), slots.error().message),
                     .where = file.path()});
   }
   return std::move(*slots);

@@ -3,7 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -15,6 +14,7 @@
 #include <starling/client.h>
 
 #include "wire/shard/routes.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -130,7 +130,7 @@ struct CommandSpec {
   // Exactly one of these is set. `run` executes the command. `build` returns requests to send, so
   // that the command can also be part of a batch.
   int (*run)(Session&, const Invocation&) = nullptr;
-  std::expected<std::vector<Command>, std::string> (*build)(const std::vector<std::string>& args,
+  Expected<std::vector<Command>> (*build)(const std::vector<std::string>& args,
                                                             std::uint8_t db) = nullptr;
   Show show = Show::done;
   bool hidden = false;

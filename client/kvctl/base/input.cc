@@ -24,9 +24,9 @@ struct CloseFile {
 
 // Decodes the escape sequence whose backslash is at line[at], inside double quotes. Moves `at` to
 // the last character of the sequence.
-std::expected<char, std::string> escape(std::string_view line, std::size_t& at) {
+Expected<char> escape(std::string_view line, std::size_t& at) {
   if (++at >= line.size()) {
-    return std::unexpected("a backslash at the end of the line");
+    return errors::invalid("a backslash at the end of the line");
   }
   switch (line[at]) {
     case 'n':
@@ -38,7 +38,7 @@ std::expected<char, std::string> escape(std::string_view line, std::size_t& at) 
     case 'x': {
       const auto value = read_hex<std::uint8_t>(line.substr(at + 1));
       if (!value) {
-        return std::unexpected("\\x requires two hexadecimal digits");
+        return errors::invalid("\\x requires two hexadecimal digits");
       }
       at += 2;
       return static_cast<char>(*value);
@@ -50,11 +50,11 @@ std::expected<char, std::string> escape(std::string_view line, std::size_t& at) 
 
 }  // namespace
 
-std::expected<std::string, std::string> read_whole(const std::string& path) {
+Expected<std::string> read_whole(const std::string& path) {
   const std::unique_ptr<std::FILE, CloseFile> file(path == "-" ? stdin
                                                                : std::fopen(path.c_str(), "rb"));
   const auto failed = [&path] {
-    return std::unexpected(fmt::format("cannot read {}: {}", path == "-" ? "standard input" : path,
+    return errors::system(fmt::format("cannot read {}: {}", path == "-" ? "standard input" : path,
                                        std::strerror(errno)));
   };
   if (!file) {
@@ -79,7 +79,7 @@ std::optional<std::int64_t> parse_count(std::string_view text) {
              : std::nullopt;
 }
 
-std::expected<std::vector<std::string>, std::string> split_words(std::string_view line) {
+Expected<std::vector<std::string>> split_words(std::string_view line) {
   std::vector<std::string> words;
   bool inside = false;  // a word has begun
   char quote = 0;
@@ -105,7 +105,7 @@ std::expected<std::vector<std::string>, std::string> split_words(std::string_vie
       words.back() += escaped;
     } else if (quote == 0 && character == '\\') {
       if (++at >= line.size()) {
-        return std::unexpected("a backslash at the end of the line");
+        return errors::invalid("a backslash at the end of the line");
       }
       words.back() += line[at];
     } else {
@@ -113,7 +113,7 @@ std::expected<std::vector<std::string>, std::string> split_words(std::string_vie
     }
   }
   if (quote != 0) {
-    return std::unexpected(fmt::format("a {} is not closed", quote));
+    return errors::invalid(fmt::format("a {} is not closed", quote));
   }
   return words;
 }

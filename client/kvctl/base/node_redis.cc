@@ -57,7 +57,7 @@ std::expected<migration::RedisConnection, Failure> open_redis_at(
   }
   auto url = migration::parse_redis_url(address);
   if (!url) {
-    return failed(url.error(), {});
+    return failed(url.error().message, {});
   }
   url->has_tls = globals.tls.has_value();
   url->user = globals.user;

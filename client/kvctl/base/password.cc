@@ -48,16 +48,16 @@ void write_to_terminal(int terminal, std::string_view text) {
 
 }  // namespace
 
-std::expected<std::string, std::string> read_password(const std::string& file,
+Expected<std::string> read_password(const std::string& file,
                                                       const std::string& user) {
   if (!file.empty()) {
     std::ifstream in(file);
     std::string line;
     if (!in || (!std::getline(in, line) && !in.eof())) {
-      return std::unexpected("cannot read the password in " + file + ": " + std::strerror(errno));
+      return errors::system("cannot read the password in " + file + ": " + std::strerror(errno));
     }
     if (is_utf16(line)) {
-      return std::unexpected(fmt::format("the password in {} {}", file, utf16_problem));
+      return errors::invalid(fmt::format("the password in {} {}", file, utf16_problem));
     }
     warn_of_open_file(file);
     return std::string(bare_line(line));
@@ -68,7 +68,7 @@ std::expected<std::string, std::string> read_password(const std::string& file,
   if (auto typed = ask_for_password("Password of " + user + ": ")) {
     return std::move(*typed);
   }
-  return std::unexpected("the user " + user +
+  return errors::invalid("the user " + user +
                          " needs a password: name its file by --password-file, or set "
                          "KVCTL_PASSWORD");
 }

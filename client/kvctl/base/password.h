@@ -2,15 +2,16 @@
 // machine could read it, and neither should they read its file.
 #pragma once
 
-#include <expected>
 #include <optional>
 #include <string>
+
+#include "common/error.h"
 
 namespace starling::cli {
 
 // Reads the first line of `file`, or $KVCTL_PASSWORD if `file` is empty, or else asks at the
 // terminal. The error is a sentence.
-[[nodiscard]] std::expected<std::string, std::string> read_password(const std::string& file,
+[[nodiscard]] Expected<std::string> read_password(const std::string& file,
                                                                     const std::string& user);
 
 // Reads a line from the terminal, without echo. nullopt without a terminal.

@@ -146,10 +146,10 @@ std::string leader_line(const StrongView& strong) {
                            static_cast<double>(strong.commit_us) / 1000);
 }
 
-std::expected<StatusView, std::string> parse_status(std::string_view json) {
+Expected<StatusView> parse_status(std::string_view json) {
   const Json document = Json::parse(json, nullptr, false);
   if (!document.is_object()) {
-    return std::unexpected("the node's status is not a JSON object");
+    return errors::unavailable("the node's status is not a JSON object");
   }
   StatusView view;
   view.cluster = text(document, "cluster");

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,6 +11,7 @@
 #include <vector>
 
 #include "wire/shard/routes.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -103,6 +103,6 @@ struct StatusView {
   [[nodiscard]] std::optional<std::string> majority_digest() const;
 };
 
-[[nodiscard]] std::expected<StatusView, std::string> parse_status(std::string_view json);
+[[nodiscard]] Expected<StatusView> parse_status(std::string_view json);
 
 }  // namespace starling::cli

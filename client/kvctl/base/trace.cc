@@ -16,20 +16,19 @@ std::uint64_t random_id() {
 
 }  // namespace
 
-std::expected<Trace, std::string> trace_of_command() {
+Expected<Trace> trace_of_command() {
   const char* traceparent = std::getenv("TRACEPARENT");
   const char* baggage = std::getenv("BAGGAGE");
   Trace trace;
   trace.baggage = baggage == nullptr ? "" : baggage;
   if (!wire::is_baggage(trace.baggage)) {
-    return std::unexpected("$BAGGAGE requires pairs in ASCII, as user=alice,region=eu%20west");
+    return errors::invalid("$BAGGAGE requires pairs in ASCII, as user=alice,region=eu%20west");
   }
   wire::TraceContext context;
   if (traceparent != nullptr && *traceparent != '\0') {
     const auto given = wire::parse_traceparent(traceparent);
     if (!given) {
-      return std::unexpected(
-          "$TRACEPARENT requires the W3C format, such as "
+      return errors::invalid("$TRACEPARENT requires the W3C format, such as "
           "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
     }
     context = *given;

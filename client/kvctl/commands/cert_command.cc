@@ -14,6 +14,7 @@
 #include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/commands/command_table.h"
 #include "common/try.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -98,9 +99,9 @@ int show_certificates(const Globals& globals, const std::vector<std::string>& fi
   for (const std::string& path : files) {
     const auto text = read_whole(path);
     const auto found = text ? tls::read_certificates(*text)
-                            : std::expected<std::vector<tls::Certificate>, std::string>{};
+                            : Expected<std::vector<tls::Certificate>>{};
     if (!text || !found) {
-      return cert_failure(globals, exit_failed, text ? path + ": " + found.error() : text.error());
+      return cert_failure(globals, exit_failed, text ? path + ": " + found.error().message : text.error().message);
     }
     for (const tls::Certificate& certificate : *found) {
       print_certificate(globals, path, certificate);
@@ -111,7 +112,7 @@ int show_certificates(const Globals& globals, const std::vector<std::string>& fi
 
 // The files of a whole cluster and of its first client. An CA and a password that are there
 // stay, so a container can run this at every start.
-std::expected<void, std::string> write_cluster(const std::filesystem::path& directory,
+Expected<void> write_cluster(const std::filesystem::path& directory,
                                                const std::string& cluster, days life,
                                                const std::vector<std::string>& nodes) {
   if (!std::filesystem::exists(directory / "ca.crt")) {
@@ -139,7 +140,7 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
                         "kvctl cert setup a b c");
   }
   if (auto written = write_cluster(directory, cluster, life, nodes); !written) {
-    return cert_failure(globals, exit_failed, written.error());
+    return cert_failure(globals, exit_failed, written.error().message);
   }
   std::vector<WrittenPath> paths;
   for (const std::string& node : nodes) {
@@ -152,14 +153,14 @@ int set_up_cluster(const Globals& globals, const std::string& directory, const s
 int sign(const Globals& globals, const std::string& directory, const tls::Request& request,
          bool for_browser) {
   if (const auto written = write_certificate(directory, request); !written) {
-    return cert_failure(globals, exit_failed, written.error());
+    return cert_failure(globals, exit_failed, written.error().message);
   }
   const std::string own = directory + "/" + request.name;
   if (!for_browser) {
     return print_paths(globals, {{own + "/tls.crt"}, {own + "/tls.key"}, {own + "/ca.crt"}});
   }
   if (const auto written = write_browser_file(own); !written) {
-    return cert_failure(globals, exit_failed, written.error());
+    return cert_failure(globals, exit_failed, written.error().message);
   }
   return print_paths(globals, {{own + "/browser.p12", "import it as your certificate"},
                                {own + "/browser.password", "the import asks for this password"},
@@ -191,7 +192,7 @@ int run_cert(Session& session, const Invocation& call) {
                           "kvctl cert new, then kvctl cert sign NAME HOST");
     }
     if (auto made = write_ca(directory, cluster, days(*life)); !made) {
-      return cert_failure(globals, exit_failed, made.error(), "choose another --dir");
+      return cert_failure(globals, exit_failed, made.error().message, "choose another --dir");
     }
     return print_paths(globals,
                        {{directory + "/ca.crt", "for every node and client"},

@@ -22,29 +22,29 @@ tls::Certificate certificate_in(const fs::path& file) {
 }
 
 // Replaces the file in one step, so that a running kvd never reads half of it.
-std::expected<void, std::string> replace_file(const fs::path& path, std::string_view text,
+Expected<void> replace_file(const fs::path& path, std::string_view text,
                                               mode_t mode) {
   if (const auto written = write_file_atomically(path, text, mode); !written) {
-    return std::unexpected("cannot write " + path.string() + ": " + written.error().message());
+    return errors::system("cannot write " + path.string() + ": " + written.error().message());
   }
   return {};
 }
 
-std::expected<void, std::string> make_directory(const fs::path& path) {
+Expected<void> make_directory(const fs::path& path) {
   std::error_code error;
   fs::create_directories(path, error);
   if (error) {
-    return std::unexpected("cannot make the directory " + path.string() + ": " + error.message());
+    return errors::system("cannot make the directory " + path.string() + ": " + error.message());
   }
   return {};
 }
 
 }  // namespace
 
-std::expected<void, std::string> write_ca(const fs::path& directory, const std::string& cluster,
+Expected<void> write_ca(const fs::path& directory, const std::string& cluster,
                                           std::chrono::days life) {
   if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
-    return std::unexpected(directory.string() +
+    return errors::system(directory.string() +
                            " already has a CA; a new one would invalidate its certificates");
   }
   const auto authority = TRY(tls::make_authority(cluster + ca_suffix, life));
@@ -53,12 +53,12 @@ std::expected<void, std::string> write_ca(const fs::path& directory, const std::
   return replace_file(directory / "ca.crt", authority.certificate, 0644);
 }
 
-std::expected<void, std::string> write_certificate(const fs::path& directory,
+Expected<void> write_certificate(const fs::path& directory,
                                                    const tls::Request& request) {
   const auto certificate = read_whole(directory / "ca.crt");
   const auto key = read_whole(directory / "ca.key");
   if (!certificate || !key) {
-    return std::unexpected((!certificate ? certificate.error() : key.error()) +
+    return errors::system((!certificate ? certificate.error().message : key.error().message) +
                            "; `kvctl cert new` makes the CA");
   }
   const auto issued = TRY(tls::issue({*certificate, *key}, request));
@@ -69,7 +69,7 @@ std::expected<void, std::string> write_certificate(const fs::path& directory,
   return replace_file(own / "tls.crt", issued.certificate, 0644);
 }
 
-std::expected<void, std::string> write_browser_file(const fs::path& directory) {
+Expected<void> write_browser_file(const fs::path& directory) {
   TRY(write_password(directory / "browser.password"));
   const auto certificate = read_whole(directory / "tls.crt");
   const auto key = read_whole(directory / "tls.key");
@@ -84,7 +84,7 @@ std::expected<void, std::string> write_browser_file(const fs::path& directory) {
   return replace_file(directory / "browser.p12", bundle, 0600);
 }
 
-std::expected<void, std::string> write_password(const fs::path& file) {
+Expected<void> write_password(const fs::path& file) {
   constexpr std::size_t digits = 32;
   if (fs::exists(file)) {
     return {};

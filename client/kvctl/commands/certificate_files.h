@@ -2,31 +2,31 @@
 #pragma once
 
 #include <chrono>
-#include <expected>
 #include <filesystem>
 #include <string>
 #include <vector>
 
 #include "common/tls/certificate.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
 // DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is a CA already.
-[[nodiscard]] std::expected<void, std::string> write_ca(const std::filesystem::path& directory,
+[[nodiscard]] Expected<void> write_ca(const std::filesystem::path& directory,
                                                         const std::string& cluster,
                                                         std::chrono::days life);
 
 // DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the CA in DIRECTORY. Replaces older
 // ones.
-[[nodiscard]] std::expected<void, std::string> write_certificate(
+[[nodiscard]] Expected<void> write_certificate(
     const std::filesystem::path& directory, const tls::Request& request);
 
 // DIRECTORY/browser.p12 with tls.crt and tls.key, encrypted with DIRECTORY/browser.password.
-[[nodiscard]] std::expected<void, std::string> write_browser_file(
+[[nodiscard]] Expected<void> write_browser_file(
     const std::filesystem::path& directory);
 
 // A random password in the first line of the file, unless the file is there already.
-[[nodiscard]] std::expected<void, std::string> write_password(const std::filesystem::path& file);
+[[nodiscard]] Expected<void> write_password(const std::filesystem::path& file);
 
 // The cluster for which the authority in the directory was made; "starling" if it does not say.
 [[nodiscard]] std::string cluster_of_ca(const std::filesystem::path& directory);

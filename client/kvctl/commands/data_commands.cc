@@ -16,6 +16,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "common/text/editor_text.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -62,9 +63,9 @@ struct ParsedBatch {
   std::vector<Command> commands;
 };
 
-std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::uint8_t db) {
+Expected<ParsedBatch> parse_batch(std::string_view text, std::uint8_t db) {
   if (is_utf16(text)) {
-    return std::unexpected(fmt::format("the file {}", utf16_problem));
+    return errors::invalid(fmt::format("the file {}", utf16_problem));
   }
   ParsedBatch batch;
   std::size_t number = 0;
@@ -74,11 +75,11 @@ std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::
     const std::string_view line = bare_line(text);
     text.remove_prefix(std::min(end + 1, text.size()));
     const auto wrong = [number](std::string_view why) {
-      return std::unexpected(fmt::format("line {}: {}", number, why));
+      return errors::invalid(fmt::format("line {}: {}", number, why));
     };
     auto words = split_words(line);
     if (!words) {
-      return wrong(words.error());
+      return wrong(words.error().message);
     }
     if (words->empty()) {
       continue;
@@ -96,7 +97,7 @@ std::expected<ParsedBatch, std::string> parse_batch(std::string_view text, std::
     }
     auto commands = command->build(*words, db);
     if (!commands) {
-      return wrong(commands.error());
+      return wrong(commands.error().message);
     }
     batch.lines.push_back({command, words->front(), commands->size()});
     batch.commands.insert(batch.commands.end(), std::make_move_iterator(commands->begin()),
@@ -215,7 +216,7 @@ int run_data_command(Session& session, const Invocation& call) {
     if (!value) {
       return fail(globals, {.exit = exit_failed,
                             .code = "file",
-                            .what = value.error(),
+                            .what = value.error().message,
                             .where = {},
                             .cause = {},
                             .advice = {}});
@@ -224,7 +225,7 @@ int run_data_command(Session& session, const Invocation& call) {
   }
   auto commands = command.build(args, globals.db);
   if (!commands) {
-    return fail(globals, usage_failure(fmt::format("{}: {}", command.name, commands.error()),
+    return fail(globals, usage_failure(fmt::format("{}: {}", command.name, commands.error().message),
                                        fmt::format("kvctl help {}", command.name)));
   }
   const auto reply = execute_across_slots(session.client(), *commands);
@@ -276,7 +277,7 @@ int run_batch(Session& session, const Invocation& call) {
   if (!text) {
     return fail(globals, {.exit = exit_failed,
                           .code = "file",
-                          .what = text.error(),
+                          .what = text.error().message,
                           .where = {},
                           .cause = {},
                           .advice = {}});
@@ -285,7 +286,7 @@ int run_batch(Session& session, const Invocation& call) {
   if (!batch) {
     return fail(globals, {.exit = exit_usage,
                           .code = "usage",
-                          .what = "batch: " + batch.error(),
+                          .what = "batch: " + batch.error().message,
                           .where = call.args.front(),
                           .cause = {},
                           .advice = "nothing was sent; `kvctl help batch` shows the form"});

@@ -20,6 +20,7 @@
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/local_cluster.h"
 #include "common/try.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -100,10 +101,10 @@ class Tour {
     return result.has_value() || failed(what, result.error().message);
   }
 
-  std::expected<StatusView, std::string> status(std::size_t at) {
+  Expected<StatusView> status(std::size_t at) {
     const auto answer = clients_[at]->call<std::string>({.code = CommandCode::status, .number = 1});
     return answer ? parse_status(*answer)
-                  : std::expected<StatusView, std::string>(std::unexpected(answer.error().message));
+                  : Expected<StatusView>(errors::unavailable(answer.error().message));
   }
   // Polls the status of the node at index `at` until `done(status)` is true, for up to ten seconds.
   template <typename Done>
@@ -115,7 +116,7 @@ class Tour {
       if (view && done(*view)) {
         return true;
       }
-      last = view ? "timed out" : view.error();
+      last = view ? "timed out" : view.error().message;
       std::this_thread::sleep_for(5ms);
     }
     return failed(what, last);
@@ -306,7 +307,7 @@ LocalCluster::Done run_tour(LocalCluster& cluster, bool is_auto) {
   TRY(cluster.start(nodes, {}));
   const bool is_interactive = isatty(STDIN_FILENO) == 1 && stdout_is_terminal();
   Tour tour(nodes, is_auto || !is_interactive, cluster);
-  return tour.run() ? LocalCluster::Done() : std::unexpected(tour.error());
+  return tour.run() ? LocalCluster::Done() : errors::unavailable(tour.error());
 }
 
 // Waits until the node knows the ready members of all shards.
@@ -323,7 +324,7 @@ LocalCluster::Done await_slot_map(const LocalNode& node, std::size_t nodes,
       return {};
     }
   }
-  return std::unexpected(fmt::format("node {} has not found all shards", node.name));
+  return errors::unknown(fmt::format("node {} has not found all shards", node.name));
 }
 
 // The shards s1, s2, … have equal shares of the slots. Their members are s1a, s1b, …
@@ -389,17 +390,17 @@ int run_demo(Session& session, const Invocation& call) {
   }
   LocalCluster cluster(kvd);
   if (const auto opened = cluster.open(); !opened) {
-    return sorry(opened.error(), "check that TMPDIR is writable");
+    return sorry(opened.error().message, "check that TMPDIR is writable");
   }
   if (const auto made = call.has("--tls") ? cluster.make_certificates() : LocalCluster::Done();
       !made) {
-    return sorry(made.error(), "");
+    return sorry(made.error().message, "");
   }
   const auto done = call.has("--shards") || call.has("--members")
                         ? run_shards(cluster, shards, members, call.has("--auto"))
                         : run_tour(cluster, call.has("--auto"));
   if (!done) {
-    return sorry(done.error(), "the nodes are removed; run it again, or report a bug");
+    return sorry(done.error().message, "the nodes are removed; run it again, or report a bug");
   }
   cluster.clear();
   print_line("Nodes and data are removed. Next: `kvctl help`, or docs/guide/quickstart.md.");

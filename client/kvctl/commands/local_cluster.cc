@@ -68,7 +68,7 @@ LocalCluster::Done LocalCluster::open() {
   const std::lock_guard lock(mutex_);
   std::string path = (std::filesystem::temp_directory_path() / "kvctl-demo-XXXXXX").string();
   if (mkdtemp(path.data()) == nullptr) {
-    return std::unexpected("cannot make a directory like " + path);
+    return errors::system("cannot make a directory like " + path);
   }
   directory_ = path;
   return {};
@@ -128,8 +128,7 @@ LocalCluster::Done LocalCluster::spawn(LocalNode& node, const std::vector<std::s
   const auto process = spawn_process(std::move(args), streams, ChildLifetime::tied_to_parent);
   std::ranges::for_each(streams, ::close);
   if (!process) {
-    return std::unexpected(
-        fmt::format("cannot start {}: {}", kvd_, std::strerror(process.error())));
+    return errors::system(fmt::format("cannot start {}: {}", kvd_, std::strerror(process.error())));
   }
   node.process = processes_.emplace_back(*process);
   return {};
@@ -149,13 +148,11 @@ LocalCluster::Done LocalCluster::await(LocalNode& node) const {
       }
     }
     if (waitpid(node.process, nullptr, WNOHANG) == node.process) {
-      return std::unexpected(
-          fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
+      return errors::unavailable(fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
     }
     std::this_thread::sleep_for(2ms);
   }
-  return std::unexpected(
-      fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
+  return errors::unavailable(fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
 }
 
 std::string LocalCluster::exit_message(const LocalNode& node) const {

@@ -1,7 +1,6 @@
 // Runs kvd processes on this machine, on free ports and in a temporary directory.
 #pragma once
 
-#include <expected>
 #include <filesystem>
 #include <mutex>
 #include <optional>
@@ -13,6 +12,8 @@
 #include <vector>
 
 #include <starling/options.h>
+
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -31,7 +32,7 @@ struct LocalNode {
 // Errors are sentences.
 class LocalCluster {
  public:
-  using Done = std::expected<void, std::string>;
+  using Done = Expected<void>;
 
   explicit LocalCluster(std::string kvd);
   ~LocalCluster() { clear(); }

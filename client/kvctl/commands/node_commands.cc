@@ -204,7 +204,7 @@ int change_links(Session& session, const Invocation& call, CommandCode code, std
 std::vector<std::string> members_in_state(Session& session, std::string_view state) {
   std::vector<std::string> names;
   const auto answer = ask(session, {.code = CommandCode::status});
-  if (const auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+  if (const auto view = answer ? parse_status(*answer) : errors::unavailable(answer.error().message); view) {
     for (const MemberView& member : view->members) {
       if (member.state == state) {
         names.push_back(member.name);
@@ -219,7 +219,7 @@ Failure not_converged(Session& session, StatusView last) {
   // A member that does not answer delays the digests. The status without them still tells which
   // members lag.
   const auto plain = ask(session, {.code = CommandCode::status}, {.deadline = 500ms});
-  if (auto view = plain ? parse_status(*plain) : std::unexpected(std::string()); view) {
+  if (auto view = plain ? parse_status(*plain) : errors::unavailable(plain.error().message); view) {
     view->digest = last.digest;
     last = std::move(*view);
   }
@@ -293,7 +293,7 @@ int run_status(Session& session, const Invocation& call) {
   }
   const auto view = parse_status(*answer);
   if (!view) {
-    return fail(globals, malformed_reply("status", view.error(), session.where()));
+    return fail(globals, malformed_reply("status", view.error().message, session.where()));
   }
   has_printed ? print_late_digests(*view) : print_status(*view, digests);
   return exit_ok;
@@ -327,7 +327,7 @@ int run_wait(Session& session, const Invocation& call) {
     if (answer) {
       auto view = parse_status(*answer);
       if (!view) {
-        return fail(globals, malformed_reply("wait", view.error(), session.where()));
+        return fail(globals, malformed_reply("wait", view.error().message, session.where()));
       }
       last = std::move(*view);
       if (with_digest && last.ready && last.converged) {
@@ -368,7 +368,7 @@ int run_raise_format(Session& session, const Invocation& call) {
   StatusView last;
   for (const auto end = Clock::now() + 2s; Clock::now() < end; std::this_thread::sleep_for(20ms)) {
     const auto answer = ask(session, {.code = CommandCode::status});
-    if (auto view = answer ? parse_status(*answer) : std::unexpected(std::string()); view) {
+    if (auto view = answer ? parse_status(*answer) : errors::unavailable(answer.error().message); view) {
       last = std::move(*view);
     }
     if (std::ranges::none_of(last.members, [&](const MemberView& member) {

@@ -14,6 +14,7 @@
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/profiles.h"
 #include "common/text/nearest.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -115,7 +116,7 @@ std::optional<std::string> add_profile(Invocation& call) {
   }
   const auto profiles = read_profiles();
   if (!profiles) {
-    return profiles.error();
+    return profiles.error().message;
   }
   if (const auto found = profiles->find(is_named ? name : "default"); found != profiles->end()) {
     Profile profile = found->second;
@@ -147,7 +148,7 @@ std::optional<std::string> fill_user(const Invocation& call, Globals& globals) {
   }
   auto password = read_password(file, globals.user);
   if (!password) {
-    return std::move(password.error());
+    return std::move(password.error().message);
   }
   globals.password = std::move(*password);
   return std::nullopt;
@@ -232,7 +233,7 @@ std::optional<std::string> fill_globals(const Invocation& call, Globals& globals
   if (call.has("--trace")) {
     auto trace = trace_of_command();
     if (!trace) {
-      return std::move(trace.error());
+      return std::move(trace.error().message);
     }
     globals.trace = std::move(*trace);
   }
@@ -337,21 +338,22 @@ std::vector<std::string> with_markers(std::vector<std::string> args) {
   return marked;
 }
 
-std::optional<std::string> take_arguments(std::vector<std::string> marked, Invocation& call) {
+Expected<void> take_arguments(std::vector<std::string> marked, Invocation& call) {
   for (std::string& arg : marked) {
     if (!arg.empty() && arg[0] == marker) {
       call.args.push_back(arg.substr(1));
     } else if (arg.size() > 1 && arg[0] == '-') {
-      return unknown_option(arg, call.command);
+      const auto error = is_password_option(arg) ? errors::invalid : errors::unknown;
+      return error(unknown_option(arg, call.command));
     } else {
       call.args.push_back(std::move(arg));
     }
   }
-  return std::nullopt;
+  return {};
 }
 
 // Also takes the arguments between the options.
-std::optional<std::string> take_options(std::vector<std::string> args, Invocation& call) {
+Expected<void> take_options(std::vector<std::string> args, Invocation& call) {
   const CommandSpec* command = call.command;
   CLI::App app;
   app.set_help_flag();
@@ -379,12 +381,12 @@ std::optional<std::string> take_options(std::vector<std::string> args, Invocatio
   try {
     app.parse(std::vector<std::string>(marked.rbegin(), marked.rend()));
   } catch (const CLI::ParseError& error) {
-    return error.what();
+    return errors::invalid(error.what());
   }
   for (const auto& [name, option] : known) {
     if (option->count() > 1 && must_be_given_once(command, name)) {
-      return std::string(command->name) + ": " + name +
-             " is given more than once; run the command once for each value";
+      return errors::invalid(std::string(command->name) + ": " + name +
+             " is given more than once; run the command once for each value");
     }
     if (option->count() > 0) {
       std::string value = values[name];
@@ -414,37 +416,34 @@ std::optional<bool> asks_for_json(const std::vector<std::string>& args) {
   return json;
 }
 
-std::expected<Parsed, std::string> parse(std::vector<std::string> args,
+Expected<Parsed> parse(std::vector<std::string> args,
                                          const std::optional<Globals>& shell) {
   Parsed parsed;
   if (args == std::vector<std::string>{"--version"}) {
     args = {"version"};  // users try `kvctl --version` first
   }
   if (auto wrong = take_command(args, parsed.call)) {
-    return std::unexpected(*wrong);
+    return errors::invalid(*wrong);
   }
-  if (auto wrong = take_options(std::move(args), parsed.call)) {
-    return std::unexpected(*wrong);
-  }
+  TRY(take_options(std::move(args), parsed.call));
   const CommandSpec* command = parsed.call.command;
   parsed.help = parsed.call.has("--help");
   if (parsed.help || command == nullptr) {
     return parsed;
   }
   if (auto wrong = shell ? std::nullopt : add_profile(parsed.call)) {
-    return std::unexpected(*wrong);
+    return errors::invalid(*wrong);
   }
   if (auto wrong = shell ? fill_from_shell(parsed.call, *shell, parsed.globals)
                          : fill_globals(parsed.call, parsed.globals)) {
-    return std::unexpected(*wrong);
+    return errors::invalid(*wrong);
   }
   const bool value_from_file = parsed.call.has("--file");
   if (auto wrong = check_arguments(*command, parsed.call.args)) {
-    return std::unexpected(std::string(command->name) + ": " + *wrong);
+    return errors::invalid(std::string(command->name) + ": " + *wrong);
   }
   if (command->needs_value() && parsed.call.args.size() + (value_from_file ? 1 : 0) != 2) {
-    return std::unexpected(
-        std::string(command->name) +
+    return errors::invalid(std::string(command->name) +
         (value_from_file ? ": give a VALUE or a --file, not both" : ": VALUE is missing"));
   }
   return parsed;

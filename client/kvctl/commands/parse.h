@@ -1,13 +1,13 @@
 // Parses the command line. No other file uses CLI11.
 #pragma once
 
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/kvctl/commands/command_table.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -21,7 +21,7 @@ struct Parsed {
 // negative number needs no `--` before it. The error is a sentence; the exit code is then 2.
 // `shell`: the options of a shell, which a line of it may change except for those of the
 // connection.
-[[nodiscard]] std::expected<Parsed, std::string> parse(std::vector<std::string> args,
+[[nodiscard]] Expected<Parsed> parse(std::vector<std::string> args,
                                                        const std::optional<Globals>& shell = {});
 
 // Looks for `-o json` in a command line that `parse` may refuse. nullopt: it names no output.

@@ -56,7 +56,7 @@ int run_profile(Session& session, const Invocation& call) {
   }
   auto profiles = read_profiles();
   if (!profiles) {
-    return refuse(exit_failed, profiles.error());
+    return refuse(exit_failed, profiles.error().message);
   }
   if (action == "list") {
     list_profiles(globals, *profiles);
@@ -78,7 +78,7 @@ int run_profile(Session& session, const Invocation& call) {
     return refuse(exit_not_found, fmt::format("there is no profile '{}'", name));
   }
   const auto written = write_profiles(*profiles);
-  return written ? exit_ok : refuse(exit_failed, written.error());
+  return written ? exit_ok : refuse(exit_failed, written.error().message);
 }
 
 }  // namespace starling::cli

@@ -17,16 +17,16 @@
 namespace starling::cli {
 namespace {
 
-std::expected<Profile, std::string> profile_in(const toml::node& section) {
+Expected<Profile> profile_in(const toml::node& section) {
   const toml::table* const table = section.as_table();
   if (table == nullptr) {
-    return std::unexpected("it is no section such as [production]");
+    return errors::invalid("it is no section such as [production]");
   }
   Profile profile;
   for (const auto& [key, value] : *table) {
     const std::string option = fmt::format("--{}", key.str());
     if (std::ranges::count(profile_options, option) == 0 || !value.is_string()) {
-      return std::unexpected(fmt::format(
+      return errors::invalid(fmt::format(
           "{} is not allowed; allowed: node, tls-ca, tls-cert, tls-key, user and password-file, "
           "each with a text in quotes",
           key.str()));
@@ -47,7 +47,7 @@ std::string profiles_path() {
   return folder.empty() ? "" : folder + "/starling/profiles.toml";
 }
 
-std::expected<Profiles, std::string> read_profiles() {
+Expected<Profiles> read_profiles() {
   const std::string path = profiles_path();
   Profiles profiles;
   if (std::error_code ignored; !std::filesystem::exists(path, ignored)) {
@@ -57,22 +57,20 @@ std::expected<Profiles, std::string> read_profiles() {
     for (const auto& [name, section] : toml::parse_file(path)) {
       auto profile = profile_in(section);
       if (!profile) {
-        return std::unexpected(
-            fmt::format("{}: profile {}: {}", path, name.str(), profile.error()));
+        return errors::invalid(fmt::format("{}: profile {}: {}", path, name.str(), profile.error().message));
       }
       profiles.emplace(name.str(), std::move(*profile));
     }
   } catch (const toml::parse_error& error) {
-    return std::unexpected(
-        fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()));
+    return errors::invalid(fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()));
   }
   return profiles;
 }
 
-std::expected<void, std::string> write_profiles(const Profiles& profiles) {
+Expected<void> write_profiles(const Profiles& profiles) {
   const std::string path = profiles_path();
   if (path.empty()) {
-    return std::unexpected("profiles need $HOME or $XDG_CONFIG_HOME");
+    return errors::conflict("profiles need $HOME or $XDG_CONFIG_HOME");
   }
   toml::table file;
   for (const auto& [name, profile] : profiles) {
@@ -91,7 +89,7 @@ std::expected<void, std::string> write_profiles(const Profiles& profiles) {
     error = written ? error : written.error();
   }
   if (error) {
-    return std::unexpected(fmt::format("cannot write {}: {}", path, error.message()));
+    return errors::system(fmt::format("cannot write {}: {}", path, error.message()));
   }
   return {};
 }

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <array>
-#include <expected>
 #include <map>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -18,7 +19,7 @@ using Profiles = std::map<std::string, Profile>;
 // Empty for a user without a home directory.
 [[nodiscard]] std::string profiles_path();
 // A missing file has none. Errors are sentences.
-[[nodiscard]] std::expected<Profiles, std::string> read_profiles();
-[[nodiscard]] std::expected<void, std::string> write_profiles(const Profiles& profiles);
+[[nodiscard]] Expected<Profiles> read_profiles();
+[[nodiscard]] Expected<void> write_profiles(const Profiles& profiles);
 
 }  // namespace starling::cli

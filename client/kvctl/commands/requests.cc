@@ -26,7 +26,7 @@ std::optional<std::int64_t> integer(std::string_view text) {
 }
 
 Commands not_an_integer(const std::string& text) {
-  return std::unexpected("'" + text + "' is not a 64-bit integer");
+  return errors::invalid("'" + text + "' is not a 64-bit integer");
 }
 
 Commands increment(const Args& args, std::uint8_t db, bool negative) {
@@ -43,7 +43,7 @@ Commands flag_command(const Args& a, std::uint8_t db, CommandCode read, CommandC
     return one(read, db, a[0]);
   }
   if (a[1] != "on" && a[1] != "off") {
-    return std::unexpected("a flag is 'on' or 'off', not '" + a[1] + "'");
+    return errors::invalid("a flag is 'on' or 'off', not '" + a[1] + "'");
   }
   return one(a[1] == "on" ? on : off, db, a[0]);
 }
@@ -96,7 +96,7 @@ Commands build_rwset_size(const Args& a, std::uint8_t db) {
 }
 Commands build_hset(const Args& a, std::uint8_t db) {
   if (a.size() % 2 == 0) {
-    return std::unexpected("field '" + a.back() + "' has no value");
+    return errors::invalid("field '" + a.back() + "' has no value");
   }
   return one(CommandCode::hash_set, db, a[0], rest(a, 1));
 }

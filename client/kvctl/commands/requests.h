@@ -3,15 +3,16 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <vector>
 
 #include <starling/command.h>
 
+#include "common/error.h"
+
 namespace starling::cli {
 
-using Commands = std::expected<std::vector<Command>, std::string>;
+using Commands = Expected<std::vector<Command>>;
 using Args = std::vector<std::string>;
 
 Commands build_get(const Args& args, std::uint8_t db);

@@ -157,7 +157,7 @@ std::string shard_misuse(const Invocation& call) {
     }
   }
   const auto slots = shard::Slots::parse(call.option("--slots"));
-  return slots ? "" : "--slots: " + slots.error();
+  return slots ? "" : "--slots: " + slots.error().message;
 }
 
 // Without a terminal the node refuses, and names --yes.

@@ -101,7 +101,7 @@ class Shell {
     while (auto line = editor_.read(prompt())) {
       const auto words = split_words(*line);
       if (!words) {
-        status = usage(words.error(), session_.globals().json);
+        status = usage(words.error().message, session_.globals().json);
       } else if (!words->empty()) {
         if (!may_have_secrets(*words)) {
           editor_.remember(*line);
@@ -230,11 +230,11 @@ class Shell {
     const Globals usual = session_.globals();
     auto parsed = parse(words, usual);
     if (!parsed && words.size() == 3 && words.front() == "set" && words[2].size() == 2 &&
-        parsed.error().starts_with("unknown option")) {
+        parsed.error().code == BasicError::Code::unknown) {
       return ask(words);  // `set k -v`
     }
     if (!parsed) {
-      return usage(parsed.error(), asks_for_json(words).value_or(usual.json));
+      return usage(parsed.error().message, asks_for_json(words).value_or(usual.json));
     }
     if (parsed->help || parsed->call.command == nullptr) {
       print(parsed->call.command == nullptr ? overview() : help_for(*parsed->call.command));

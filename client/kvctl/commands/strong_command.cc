@@ -137,7 +137,7 @@ class StrongCommand {
     document_ = decode<std::string>(*answer).value_or("");
     auto status = parse_status(document_);
     if (!status) {
-      return std::unexpected(malformed_reply(name_, status.error(), session_.where()));
+      return std::unexpected(malformed_reply(name_, status.error().message, session_.where()));
     }
     view_ = std::move(status->strong);
     return {};

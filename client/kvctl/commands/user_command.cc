@@ -15,6 +15,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "common/text/editor_text.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -30,7 +31,7 @@ std::string new_password(const std::string& user) {
 }
 
 // The error is about the usage.
-std::expected<std::vector<std::string>, std::string> acl_words(
+Expected<std::vector<std::string>> acl_words(
     const std::vector<std::string>& args) {
   const std::string& action = args.front();
   if (action == "list" && args.size() == 1) {
@@ -45,11 +46,11 @@ std::expected<std::vector<std::string>, std::string> acl_words(
     return words;
   }
   if (action != "password" || args.size() != 2) {
-    return std::unexpected("requires list, set NAME RULE..., password NAME or remove NAME");
+    return errors::invalid("requires list, set NAME RULE..., password NAME or remove NAME");
   }
   const std::string password = new_password(args[1]);
   if (password.empty()) {
-    return std::unexpected("the password is empty, or the two differ; nothing was changed");
+    return errors::invalid("the password is empty, or the two differ; nothing was changed");
   }
   return std::vector<std::string>{"ACL", "SETUSER", args[1], "resetpass", ">" + password};
 }
@@ -83,7 +84,7 @@ int run_user(Session& session, const Invocation& call) {
   const Globals& globals = session.globals();
   const auto words = acl_words(call.args);
   if (!words) {
-    return fail(globals, usage_failure("user: " + words.error(), "kvctl help user"));
+    return fail(globals, usage_failure("user: " + words.error().message, "kvctl help user"));
   }
   auto shards = known_shards(session, session.client());
   if (!shards) {

@@ -17,6 +17,7 @@
 #include "client/kvctl/feed/service.h"
 #include "common/file/atomic_file.h"
 #include "common/try.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -84,7 +85,7 @@ class CursorFile {
   explicit CursorFile(std::string path) : path_(std::move(path)) {}
 
   // Empty if there is no file yet.
-  [[nodiscard]] std::expected<std::string, std::string> read() const {
+  [[nodiscard]] Expected<std::string> read() const {
     std::error_code unknown;
     if (path_.empty() || (!std::filesystem::exists(path_, unknown) && !unknown)) {
       return "";
@@ -142,7 +143,7 @@ int run_watch(Session& session, const Invocation& call) {
   CursorFile file(path);
   const auto cursor = file.read();
   if (!cursor) {
-    return fail(globals, usage_failure("watch: " + cursor.error(), "check --cursor-file"));
+    return fail(globals, usage_failure("watch: " + cursor.error().message, "check --cursor-file"));
   }
   Options options = session.client_options();
   options.deadline_limits_silence = true;

@@ -157,14 +157,14 @@ ByteSource::ByteSource(ByteSource&&) noexcept = default;
 ByteSource& ByteSource::operator=(ByteSource&&) noexcept = default;
 ByteSource::~ByteSource() = default;
 
-std::expected<ByteSource, std::string> ByteSource::open(const std::string& path) {
+Expected<ByteSource> ByteSource::open(const std::string& path) {
   ByteSource source(File(path == "-" ? stdin : std::fopen(path.c_str(), "rb")));
   struct stat info{};
   if (!source.file_ || fstat(fileno(source.file_.get()), &info) != 0) {
-    return std::unexpected(std::strerror(errno));
+    return errors::system(std::strerror(errno));
   }
   if (S_ISDIR(info.st_mode)) {
-    return std::unexpected(std::strerror(EISDIR));
+    return errors::system(std::strerror(EISDIR));
   }
   if (S_ISREG(info.st_mode)) {
     source.size_ = static_cast<std::uint64_t>(info.st_size);
@@ -256,7 +256,7 @@ bool ByteSource::fill_bytes(std::string& to) {
   return true;
 }
 
-std::expected<void, std::string> ByteSource::decode(const std::string& encoding) {
+Expected<void> ByteSource::decode(const std::string& encoding) {
   const std::string first(peek(4));
   std::string name = encoding;
   std::size_t mark = 0;
@@ -275,7 +275,7 @@ std::expected<void, std::string> ByteSource::decode(const std::string& encoding)
   }
   auto decoder = std::make_unique<Decoder>(name);
   if (!decoder->is_known()) {
-    return std::unexpected("the encoding '" + name + "' is not known; `iconv -l` lists all");
+    return errors::unknown("the encoding '" + name + "' is not known; `iconv -l` lists all");
   }
   decoder->bytes() = buffer_.substr(std::exchange(at_, 0));
   buffer_.clear();
@@ -322,13 +322,13 @@ std::string_view ByteSource::peek(std::size_t size) {
   return std::string_view(buffer_).substr(at_, size);
 }
 
-std::expected<void, std::string> ByteSource::rewind() {
+Expected<void> ByteSource::rewind() {
   if (size_ == 0 && !copy_) {
-    return std::unexpected("it comes through a pipe, and there is no place for a temporary file");
+    return errors::system("it comes through a pipe, and there is no place for a temporary file");
   }
   reads_copy_ = copy_ != nullptr;
   if (std::fseek(reads_copy_ ? copy_.get() : file_.get(), 0, SEEK_SET) != 0) {
-    return std::unexpected(std::strerror(errno));
+    return errors::system(std::strerror(errno));
   }
   decompressor_.reset();
   decoder_.reset();

@@ -4,12 +4,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling {
 
@@ -19,7 +20,7 @@ inline constexpr std::size_t longest_line = 64u << 20;
 class ByteSource {
  public:
   // "-" is standard input. The error is a sentence without the path.
-  [[nodiscard]] static std::expected<ByteSource, std::string> open(const std::string& path);
+  [[nodiscard]] static Expected<ByteSource> open(const std::string& path);
   ByteSource(ByteSource&&) noexcept;
   ByteSource& operator=(ByteSource&&) noexcept;
   ~ByteSource();
@@ -33,10 +34,10 @@ class ByteSource {
   [[nodiscard]] std::string_view peek(std::size_t size);
   // Turns the text into UTF-8 from here on. `encoding` is a name as iconv knows it, such as
   // "windows-1252". A byte order mark overrides it. Without both, zero bytes tell UTF-16.
-  [[nodiscard]] std::expected<void, std::string> decode(const std::string& encoding = {});
+  [[nodiscard]] Expected<void> decode(const std::string& encoding = {});
   // Reads from the beginning again, as bytes. Input that comes through a pipe is kept in a
   // temporary file.
-  [[nodiscard]] std::expected<void, std::string> rewind();
+  [[nodiscard]] Expected<void> rewind();
   // Promises that `rewind` will not be called, so that a pipe needs no temporary file.
   void read_once() { copy_.reset(); }
 

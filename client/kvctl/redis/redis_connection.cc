@@ -114,7 +114,7 @@ RedisResult<void> RedisConnection::greet(const RedisServer& server) {
     const auto pems = tls::read_pems(server.certificate, server.key, server.authority);
     const auto context = pems ? tls::Context::make(*pems, {}) : std::unexpected(pems.error());
     if (!context) {
-      return std::unexpected(access_error("TLS: " + context.error()));
+      return std::unexpected(access_error("TLS: " + context.error().message));
     }
     channel_ = tls::Channel::connect(*context, server.checks_hostname ? url.host : "");
     set_timeout(socket_, short_timeout);

@@ -27,13 +27,12 @@ bool is_port(std::string_view text) {
 }
 
 // "user:password", "user" or ":password"
-std::expected<void, std::string> read_login(std::string_view text, RedisUrl& url) {
+Expected<void> read_login(std::string_view text, RedisUrl& url) {
   const std::size_t colon = text.find(':');
   auto user = percent_decode(text.substr(0, colon));
   auto password = percent_decode(colon == std::string_view::npos ? "" : text.substr(colon + 1));
   if (!user.is_valid || !password.is_valid) {
-    return std::unexpected(
-        "a % in the user or password must be followed by two hexadecimal digits; write % itself as "
+    return errors::invalid("a % in the user or password must be followed by two hexadecimal digits; write % itself as "
         "%25");
   }
   url.user = std::move(user.bytes);
@@ -43,7 +42,7 @@ std::expected<void, std::string> read_login(std::string_view text, RedisUrl& url
   return {};
 }
 
-std::expected<void, std::string> read_place(std::string_view text, bool is_url, RedisUrl& url) {
+Expected<void> read_place(std::string_view text, bool is_url, RedisUrl& url) {
   const std::size_t bracket = text.starts_with('[') ? text.find(']') : 0;
   const std::size_t colon = bracket == std::string_view::npos ? bracket : text.find(':', bracket);
   std::string_view host = text.substr(0, colon);
@@ -54,7 +53,7 @@ std::expected<void, std::string> read_place(std::string_view text, bool is_url, 
   url.host = host.empty() && is_url ? "127.0.0.1" : std::string(host);
   url.port = has_port ? text.substr(colon + 1) : usual_port;
   if (url.host.empty() || (!has_port && !is_url) || !is_port(url.port)) {
-    return std::unexpected("'" + std::string(text) + "' is not host:port");
+    return errors::invalid("'" + std::string(text) + "' is not host:port");
   }
   return {};
 }
@@ -65,7 +64,7 @@ std::string RedisUrl::address() const {
   return (host.contains(':') ? "[" + host + "]" : host) + ":" + port;
 }
 
-std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
+Expected<RedisUrl> parse_redis_url(std::string_view text) {
   RedisUrl url;
   bool is_url = false;
   for (const Scheme& scheme : schemes) {
@@ -77,7 +76,7 @@ std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
     }
   }
   if (!is_url && text.contains("://")) {
-    return std::unexpected("'" + std::string(text.substr(0, text.find("://"))) +
+    return errors::invalid("'" + std::string(text.substr(0, text.find("://"))) +
                            "://' is unknown; write redis://, or rediss:// for TLS");
   }
   if (const std::size_t at = text.rfind('@'); is_url && at != std::string_view::npos) {
@@ -89,7 +88,7 @@ std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text) {
     std::uint32_t number = 0;
     const auto [end, error] = std::from_chars(db.data(), db.data() + db.size(), number);
     if (!db.empty() && (error != std::errc{} || end != db.data() + db.size())) {
-      return std::unexpected("'" + std::string(db) +
+      return errors::invalid("'" + std::string(db) +
                              "' after the address is not the number of a database");
     }
     url.db = db.empty() ? std::nullopt : std::optional(number);

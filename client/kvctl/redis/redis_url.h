@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::migration {
 
@@ -23,6 +24,6 @@ struct RedisUrl {
 
 // Takes "host:port" and "redis://user:password@host:port/db". "rediss://" means TLS. All but the
 // host may be missing in a URL. User and password may have %XX. The error is a sentence.
-[[nodiscard]] std::expected<RedisUrl, std::string> parse_redis_url(std::string_view text);
+[[nodiscard]] Expected<RedisUrl> parse_redis_url(std::string_view text);
 
 }  // namespace starling::migration

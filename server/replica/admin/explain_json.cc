@@ -14,7 +14,7 @@ StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_vi
   constexpr std::size_t max_matches = 100;
   const auto path = json::parse_path(path_text);
   if (!path) {
-    return std::unexpected(StoreError{StoreError::Code::refused, path.error()});
+    return std::unexpected(StoreError{StoreError::Code::refused, path.error().message});
   }
   Transaction reading(group_.memtable(), group_.self(), 1, 0);
   reading.begin_command();

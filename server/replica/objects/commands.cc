@@ -474,7 +474,7 @@ class Execution {
     const auto value =
         json::parse(command_.args[0], [&](std::size_t bytes) { return tx_.charge(bytes); });
     if (!value) {
-      return bad_request("the document is not valid: " + value.error());
+      return bad_request("the document is not valid: " + value.error().message);
     }
     const auto set = set_document(object_, *value);
     return set ? Result(Ok{}) : Error{ErrorCode::too_large, json::message(set.error())};

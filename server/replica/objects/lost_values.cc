@@ -87,7 +87,7 @@ void promote_document(Object& object, const LostValue& lost) {
     return;
   }
   if (!value) {
-    tx.fail({StoreError::Code::refused, value.error()});
+    tx.fail({StoreError::Code::refused, value.error().message});
   } else if (const auto set = set_document(object, *value); !set) {
     tx.fail({StoreError::Code::refused, json::message(set.error())});
   }

@@ -27,6 +27,7 @@
 #include "server/replica/objects/types/remove_wins.h"
 #include "server/replica/objects/types/set_elements.h"
 #include "server/replica/objects/types/stream.h"
+#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -127,9 +128,9 @@ class Restore {
     }
   }
 
-  void refuse_if_invalid(const std::expected<void, std::string>& document) {
+  void refuse_if_invalid(const Expected<void>& document) {
     if (!document) {
-      tx_.fail({StoreError::Code::too_large, "the document is not valid: " + document.error()});
+      tx_.fail({StoreError::Code::too_large, "the document is not valid: " + document.error().message});
     }
   }
 

@@ -39,7 +39,7 @@ ShardCommands::Done ShardCommands::run(const wire::Command& command, Now now) {
   }
   const std::string& new_name = args[splits ? 2 : 1];
   const auto slots = shard::Slots::parse(args[splits ? 3 : 2]);
-  if (std::string problem = slots ? shard::name_problem(new_name) : slots.error();
+  if (std::string problem = slots ? shard::name_problem(new_name) : slots.error().message;
       !problem.empty()) {
     return invalid(std::move(problem));
   }
@@ -77,7 +77,7 @@ ShardCommands::Done ShardCommands::found(const std::string& name, const shard::S
         "`kvctl shard split`");
   }
   if (auto known = replicator_.features().check_format_4(); !known) {
-    return shard_refusal(std::move(known.error()));
+    return shard_refusal(std::move(known.error().message));
   }
   if (std::string problem = guests_.meet_problem(); state.awaits_claim() && !problem.empty()) {
     return shard_refusal(std::move(problem));
@@ -106,7 +106,7 @@ ShardCommands::Done ShardCommands::split(const SplitRequest& request, Now now) {
     return {};
   }
   if (auto allowed = check_split(request); !allowed) {
-    return shard_refusal(std::move(allowed.error()));
+    return shard_refusal(std::move(allowed.error().message));
   }
   auto planned = TRY(plan(request, now));
   if (const std::string clash = map_.clash_of(planned.moves.claim); !clash.empty()) {
@@ -120,35 +120,33 @@ ShardCommands::Done ShardCommands::split(const SplitRequest& request, Now now) {
   return group_.write_shard(settings, now);
 }
 
-std::expected<void, std::string> ShardCommands::check_split(const SplitRequest& request) const {
+Expected<void> ShardCommands::check_split(const SplitRequest& request) const {
   const ShardSettings& settings = *group_.shard().settings();
   const shard::Claim& claim = settings.claim;
   if (claim.name != request.name) {
-    return std::unexpected("this node belongs to shard " + claim.name + "; ask a member of " +
+    return errors::conflict("this node belongs to shard " + claim.name + "; ask a member of " +
                            request.name);
   }
   if (settings.plan || (settings.sibling && settings.swept.empty())) {
-    return std::unexpected("another split of " + claim.name +
+    return errors::conflict("another split of " + claim.name +
                            " is under way; see `kvctl shard status`");
   }
   if (request.new_name == claim.name) {
-    return std::unexpected("the new shard needs a name of its own");
+    return errors::conflict("the new shard needs a name of its own");
   }
   if (request.slots.empty() || request.slots == claim.slots ||
       !(request.slots - claim.slots).empty()) {
-    return std::unexpected("shard " + claim.name + " has the slots " + claim.slots.text() +
+    return errors::conflict("shard " + claim.name + " has the slots " + claim.slots.text() +
                            "; the new shard must get some of them, but not all");
   }
   constexpr unsigned redis_databases = 16;  // the library finds the shard of a key in any database
   if (const auto db = database_with_keys(1, redis_databases);
       db && !mutant("split_with_databases")) {
-    return std::unexpected(
-        "database " + std::to_string(*db) +
+    return errors::conflict("database " + std::to_string(*db) +
         " has keys, and most cluster clients can select only database 0; move or delete them");
   }
   if (claim.slots == shard::Slots::all() && !request.is_confirmed) {
-    return std::unexpected(
-        "from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
+    return errors::conflict("from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
         "Cluster; confirm that with --yes");
   }
   return {};
@@ -164,7 +162,7 @@ std::expected<SplitPlan, wire::Error> ShardCommands::plan(const SplitRequest& re
   for (const std::string& name : request.members) {
     const auto node = replicator_.membership().ready_member_named(name);
     if (!node) {
-      return shard_refusal(node.error() + ". A member of the new shard first joins " + claim.name);
+      return shard_refusal(node.error().message + ". A member of the new shard first joins " + claim.name);
     }
     if (group_.strong().is_voter(*node)) {
       return shard_refusal(name + " is a voter of strong keys, and all voters must stay in " +

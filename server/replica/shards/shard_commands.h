@@ -7,6 +7,7 @@
 #include <string>
 
 #include "server/replica/shards/guest_links.h"
+#include "common/error.h"
 
 namespace starling::replica {
 
@@ -32,7 +33,7 @@ class ShardCommands {
     bool is_confirmed;
   };
   [[nodiscard]] Done split(const SplitRequest& request, Now now);
-  [[nodiscard]] std::expected<void, std::string> check_split(const SplitRequest& request) const;
+  [[nodiscard]] Expected<void> check_split(const SplitRequest& request) const;
   [[nodiscard]] std::expected<SplitPlan, wire::Error> plan(const SplitRequest& request, Now now);
   [[nodiscard]] Done assign(const std::string& name, Now now);
   [[nodiscard]] Done forget(const std::string& name);

@@ -61,7 +61,7 @@ std::string Split::collect(const SplitPlan& plan) {
     }
   }
   if (auto halves = replicator_.removal().check_split_halves({}); missing.empty() && !halves) {
-    missing = std::move(halves.error());
+    missing = std::move(halves.error().message);
   }
   if (missing.empty() && !mutant("split_skips_seals")) {
     missing = replicator_.sealer().missing_seals();

@@ -61,7 +61,7 @@ std::expected<Administration::Voters, wire::Error> Administration::voters_named(
   for (const std::string& name : names) {
     const auto node = replicator_.membership().ready_member_named(name);
     if (!node) {
-      return std::unexpected(not_yet_possible(node.error()));
+      return std::unexpected(not_yet_possible(node.error().message));
     }
     if (const SplitPlan* plan = group_.shard().plan(); plan != nullptr && !plan->stays.has(*node)) {
       return std::unexpected(splitting_error("a voter outside of " + plan->stays.claim.name));
@@ -197,7 +197,7 @@ wire::Result Administration::accept_loss(Voters voters, Now now) {
   wire::Result result = begin_origin(std::move(settings), now);
   if (std::holds_alternative<wire::Ok>(result)) {
     if (auto removed = replicator_.removal().forget(forgotten, /*force=*/true); !removed) {
-      return not_yet_possible(std::move(removed.error()));
+      return not_yet_possible(std::move(removed.error().message));
     }
   }
   return result;

@@ -2,10 +2,11 @@
 #pragma once
 
 #include <cstddef>
-#include <expected>
 #include <functional>
 #include <string>
 #include <string_view>
+
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -35,8 +36,8 @@ class AccessTools {
 
   // The file of ACL LOAD and ACL SAVE; empty if there is none.
   [[nodiscard]] virtual std::string users_file() const = 0;
-  [[nodiscard]] virtual std::expected<std::string, std::string> read_users() = 0;
-  [[nodiscard]] virtual std::expected<void, std::string> write_users(std::string_view text) = 0;
+  [[nodiscard]] virtual Expected<std::string> read_users() = 0;
+  [[nodiscard]] virtual Expected<void> write_users(std::string_view text) = 0;
 };
 
 }  // namespace starling::resp

@@ -11,10 +11,9 @@
 namespace starling::resp {
 namespace {
 
-using std::unexpected;
 
-constexpr std::string_view syntax_error_of_rule = "Syntax error";
-constexpr std::string_view unknown_in_rule = "Unknown command or category name in ACL";
+constexpr const char* syntax_error_of_rule = "Syntax error";
+constexpr const char* unknown_in_rule = "Unknown command or category name in ACL";
 
 bool has_spaces(std::string_view text) {
   return std::ranges::any_of(text,
@@ -54,7 +53,7 @@ Selector Selector::everything() {
 
 // ---------------------------------------------------------------- rules
 
-std::expected<void, std::string_view> Selector::apply(std::string_view rule) {
+Expected<void> Selector::apply(std::string_view rule) {
   const auto is = [&](std::string_view upper_case_word) { return is_word(rule, upper_case_word); };
   if (is("ALLKEYS") || rule == "~*") {
     all_keys_ = true;
@@ -83,14 +82,14 @@ std::expected<void, std::string_view> Selector::apply(std::string_view rule) {
   } else if (rule.starts_with('+') || rule.starts_with('-')) {
     return change_commands(rule);
   } else if (!is("ALLDBS")) {  // Valkey 9.1 lists it for each user; here all users have it
-    return unexpected(syntax_error_of_rule);
+    return errors::invalid(syntax_error_of_rule);
   }
   return {};
 }
 
 Selector::Result Selector::add_keys(std::string_view rule) {
   if (all_keys_) {
-    return unexpected(
+    return errors::invalid(
         "Adding a pattern after the * pattern (or the 'allkeys' flag) is not valid and does not "
         "have any effect. Try 'resetkeys' to start with an empty list of patterns");
   }
@@ -106,12 +105,12 @@ Selector::Result Selector::add_keys(std::string_view rule) {
     } else if (letter == '~' && (reads || writes)) {
       ends = true;
     } else {
-      return unexpected(syntax_error_of_rule);
+      return errors::invalid(syntax_error_of_rule);
     }
   }
   const std::string_view text = rule.substr(at);
   if (has_spaces(text) || text.size() > max_pattern_bytes || (!reads && !writes)) {
-    return unexpected(syntax_error_of_rule);
+    return errors::invalid(syntax_error_of_rule);
   }
   auto found = std::ranges::find(keys_, text, &Pattern::text);
   if (found == keys_.end()) {
@@ -125,12 +124,12 @@ Selector::Result Selector::add_keys(std::string_view rule) {
 
 Selector::Result Selector::add_channels(std::string_view text) {
   if (all_channels_) {
-    return unexpected(
+    return errors::invalid(
         "Adding a pattern after the * pattern (or the 'allchannels' flag) is not valid and does "
         "not have any effect. Try 'resetchannels' to start with an empty list of channels");
   }
   if (has_spaces(text) || text.size() > max_pattern_bytes) {
-    return unexpected(syntax_error_of_rule);
+    return errors::invalid(syntax_error_of_rule);
   }
   if (std::ranges::find(channels_, text, &Pattern::text) == channels_.end()) {
     channels_.emplace_back(text);
@@ -145,7 +144,7 @@ Selector::Result Selector::change_commands(std::string_view rule) {
   if (name.starts_with('@')) {
     const auto* const category = catalog.category(name.substr(1));
     if (category == nullptr) {
-      return is_refused_category(name.substr(1)) ? Result() : unexpected(unknown_in_rule);
+      return is_refused_category(name.substr(1)) ? Result() : errors::unknown(unknown_in_rule);
     }
     set(category->reach, allowed);
     return {};
@@ -157,7 +156,7 @@ Selector::Result Selector::change_commands(std::string_view rule) {
   if (is_refused_command(name)) {
     return {};  // users that were made for Redis name them: +psync +replconf
   }
-  return allowed ? allow_first_argument(name) : unexpected(unknown_in_rule);
+  return allowed ? allow_first_argument(name) : errors::unknown(unknown_in_rule);
 }
 
 Selector::Result Selector::allow_first_argument(std::string_view name) {
@@ -165,17 +164,17 @@ Selector::Result Selector::allow_first_argument(std::string_view name) {
   const CommandInfo* const info =
       bar == std::string_view::npos ? nullptr : find_by_full_name(name.substr(0, bar));
   if (info == nullptr) {
-    return unexpected(unknown_in_rule);
+    return errors::unknown(unknown_in_rule);
   }
   if (info->name.contains('|')) {
-    return unexpected("Allowing first-arg of a subcommand is not supported");
+    return errors::invalid("Allowing first-arg of a subcommand is not supported");
   }
   const std::string_view argument = name.substr(bar + 1);
   if (argument.empty() || has_spaces(argument)) {
-    return unexpected(syntax_error_of_rule);
+    return errors::invalid(syntax_error_of_rule);
   }
   if (!info->subcommands.empty()) {
-    return unexpected(unknown_in_rule);
+    return errors::unknown(unknown_in_rule);
   }
   const std::size_t number = CommandCatalog::get().number(*info);
   if (!allows_first_argument(number, argument)) {

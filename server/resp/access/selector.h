@@ -3,13 +3,13 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "common/error.h"
 #include "common/text/glob.h"
 #include "server/resp/access/command_catalog.h"
 
@@ -47,7 +47,7 @@ class Selector {
 
   // Applies one rule, for example "+@read", "~user:*" or "resetchannels". The error has the words
   // of Redis.
-  [[nodiscard]] std::expected<void, std::string_view> apply(std::string_view rule);
+  [[nodiscard]] Expected<void> apply(std::string_view rule);
 
   [[nodiscard]] Verdict check(AccessRequest& request) const;
   [[nodiscard]] bool allows_everything() const {
@@ -83,7 +83,7 @@ class Selector {
     bool writes = true;
   };
   using Patterns = std::vector<Pattern>;
-  using Result = std::expected<void, std::string_view>;
+  using Result = Expected<void>;
 
   [[nodiscard]] Result add_keys(std::string_view rule);
   [[nodiscard]] Result add_channels(std::string_view rule);

@@ -72,7 +72,7 @@ User User::usual_default() {
 
 // ---------------------------------------------------------------- rules
 
-std::expected<void, std::string_view> User::apply(std::string_view rule, const std::string& digest,
+Expected<void> User::apply(std::string_view rule, const std::string& digest,
                                                   const KeyOfPassword& key_of) {
   const auto is = [&](std::string_view upper_case_word) { return is_word(rule, upper_case_word); };
   if (rule.empty()) {
@@ -95,7 +95,7 @@ std::expected<void, std::string_view> User::apply(std::string_view rule, const s
       TRY(selector.apply(word));
     }
     if (!fits_parentheses(selector)) {
-      return std::unexpected("Syntax error");
+      return errors::invalid("Syntax error");
     }
     selectors.push_back(std::move(selector));
   } else if (is("CLEARSELECTORS")) {
@@ -109,7 +109,7 @@ std::expected<void, std::string_view> User::apply(std::string_view rule, const s
   return {};
 }
 
-std::expected<void, std::string_view> User::change_passwords(std::string_view rule,
+Expected<void> User::change_passwords(std::string_view rule,
                                                              const std::string& digest,
                                                              const KeyOfPassword& key_of) {
   const std::string_view text = rule.substr(1);
@@ -117,12 +117,11 @@ std::expected<void, std::string_view> User::change_passwords(std::string_view ru
   const bool is_plain = rule.starts_with('>') || rule.starts_with('<');
   std::optional<Password> stored = is_plain ? std::nullopt : Password::parse(text);
   if (!is_plain && !stored && !is_digest(text)) {
-    return std::unexpected(
-        "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
+    return errors::invalid("The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
         "characters");
   }
   if (!stored && !key_of) {  // stored rules have neither plain passwords nor their digests
-    return std::unexpected("Syntax error");
+    return errors::invalid("Syntax error");
   }
   const std::string_view its_digest = is_plain ? std::string_view(digest) : text;
   const auto is_same = [&](const Password& known) {
@@ -139,14 +138,14 @@ std::expected<void, std::string_view> User::change_passwords(std::string_view ru
       passwords.push_back(stored ? *stored : Password{{key_of(its_digest, salt)}});
     }
   } else if (found == passwords.end()) {
-    return std::unexpected("The password you are trying to remove from the user does not exist");
+    return errors::unknown("The password you are trying to remove from the user does not exist");
   } else {
     passwords.erase(found);
   }
   return {};
 }
 
-std::expected<std::vector<std::string>, std::string> join_selectors(
+Expected<std::vector<std::string>> join_selectors(
     std::span<const std::string_view> words) {
   std::vector<std::string> rules;
   std::string_view open;
@@ -162,7 +161,7 @@ std::expected<std::vector<std::string>, std::string> join_selectors(
     }
   }
   if (!open.empty()) {
-    return std::unexpected(std::string(open));
+    return errors::invalid(std::string(open));
   }
   return rules;
 }

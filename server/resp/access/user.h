@@ -13,6 +13,7 @@
 
 #include "server/resp/access/password_keys.h"
 #include "server/resp/access/selector.h"
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -37,7 +38,7 @@ struct User {
 
   // Applies a rule of ACL SETUSER with its selector in one piece. `digest` is that of the password
   // in a rule that begins with > or <. The error has the words of Redis.
-  [[nodiscard]] std::expected<void, std::string_view> apply(std::string_view rule,
+  [[nodiscard]] Expected<void> apply(std::string_view rule,
                                                             const std::string& digest,
                                                             const KeyOfPassword& key_of);
 
@@ -64,14 +65,14 @@ struct User {
   [[nodiscard]] static User common_part(const User& a, const User& b);
 
  private:
-  [[nodiscard]] std::expected<void, std::string_view> change_passwords(std::string_view rule,
+  [[nodiscard]] Expected<void> change_passwords(std::string_view rule,
                                                                        const std::string& digest,
                                                                        const KeyOfPassword& key_of);
 };
 
 // Joins the words of a selector, such as "(+get", "~a)". The error is the word that opens a
 // selector without an end.
-[[nodiscard]] std::expected<std::vector<std::string>, std::string> join_selectors(
+[[nodiscard]] Expected<std::vector<std::string>> join_selectors(
     std::span<const std::string_view> words);
 
 }  // namespace starling::resp

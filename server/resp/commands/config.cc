@@ -68,7 +68,7 @@ void config_set(Call& call) {
     return;
   }
   if (auto changed = change_settings(call.server, wanted); !changed) {
-    call.reply.error(changed.error());
+    call.reply.error(changed.error().message);
     return;
   }
   if (!rules || change_user(call, "default", *rules)) {
@@ -78,7 +78,7 @@ void config_set(Call& call) {
 
 void config_rewrite(Call& call) {
   const auto written = call.server.backend().rewrite_config();
-  written ? call.reply.ok() : call.reply.error("ERR " + written.error());
+  written ? call.reply.ok() : call.reply.error("ERR " + written.error().message);
 }
 
 void config_resetstat(Call& call) {

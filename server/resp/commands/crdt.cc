@@ -213,7 +213,7 @@ void report_service(Call& call) {
   if (noted) {
     call.reply.ok();
   } else {
-    call.reply.error("ERR " + noted.error());
+    call.reply.error("ERR " + noted.error().message);
   }
 }
 
@@ -267,7 +267,7 @@ void list_or_forget_services(Call& call) {
   } else if (const auto name = ServiceName::parse(call.args.subspan(2))) {
     call.reply.integer(call.server.services().forget(*name) ? 1 : 0);
   } else {
-    call.reply.error("ERR " + name.error());
+    call.reply.error("ERR " + name.error().message);
   }
 }
 

@@ -352,7 +352,7 @@ void restore(Call& call) {
     if (dumped->type != ObjectType::json) {
       write_dumped(target, *dumped);
     } else if (const auto set = restore_document(target, dumped->parts.front()); !set) {
-      call.reply.error("ERR Bad data format: " + set.error());
+      call.reply.error("ERR Bad data format: " + set.error().message);
       return;
     }
     if (*ttl > 0 && target.exists()) {

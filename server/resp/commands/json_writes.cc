@@ -16,16 +16,17 @@
 #include "server/resp/server.h"
 #include "server/resp/values/json_arguments.h"
 #include "wire/json/select.h"
+#include "common/error.h"
 
 namespace starling::resp {
 namespace {
 
 // An error is a message without its code.
 template <typename T>
-using Edited = std::expected<T, std::string>;
+using Edited = Expected<T>;
 
 Edited<bool> written(const std::expected<void, json::EditError>& result, bool has_matches = true) {
-  return result ? Edited<bool>(has_matches) : std::unexpected(json::message(result.error()));
+  return result ? Edited<bool>(has_matches) : errors::invalid(json::message(result.error()));
 }
 
 // The indexes of the matches in the order that the editor asks for.
@@ -48,11 +49,11 @@ Edited<bool> add_missing(JsonDocument& document, json::Editor& editor, const jso
     return false;  // `write_edits` or the transaction has the error
   }
   if (!path.is_static()) {
-    return std::unexpected("wrong static path");
+    return errors::invalid("wrong static path");
   }
   const auto* const name = std::get_if<std::string>(&path.segments.back().selectors.front());
   if (name == nullptr) {
-    return std::unexpected("array index out of range");
+    return errors::invalid("array index out of range");
   }
   const auto parents =
       json::select(document.reader(), std::span(path.segments).first(path.segments.size() - 1));
@@ -72,7 +73,7 @@ Edited<bool> set_json(const Call& call, replica::Object& object, const json::Pat
     return false;
   }
   if (!object.exists() && !path.is_root()) {
-    return std::unexpected(std::string(not_at_root));
+    return errors::invalid(std::string(not_at_root));
   }
   if (!object.exists() || (path.is_root() && mode != merge && mode != if_missing)) {
     return written(set_document(object, value));
@@ -100,7 +101,7 @@ void set_json_and_reply(Call& call, JsonSetMode mode) {
     return;
   }
   if (const auto is_set = set_json(call, *object, *path, *value, mode); !is_set) {
-    call.reply.error("ERR " + is_set.error());
+    call.reply.error("ERR " + is_set.error().message);
   } else {
     *is_set ? call.reply.ok() : call.reply.nil();
   }
@@ -155,7 +156,7 @@ void json_mset(Call& call) {
     const auto is_set =
         set_json(call, object, *json::parse_path(call[i + 1]), values[i / 3], JsonSetMode::always);
     if (!is_set) {
-      call.tx->fail({StoreError::Code::refused, is_set.error()});
+      call.tx->fail({StoreError::Code::refused, is_set.error().message});
     }
     are_all_set = are_all_set && is_set.value_or(false);
   }
@@ -201,7 +202,7 @@ std::optional<MatchReplies> edit_matches(const Call& call, const json::Path& pat
     auto reply = edit({document.reader(), editor, matches[i]});
     if (!reply) {
       if (document.is_complete()) {
-        call.reply.error("ERR " + reply.error());
+        call.reply.error("ERR " + reply.error().message);
       }
       return std::nullopt;
     }
@@ -209,7 +210,7 @@ std::optional<MatchReplies> edit_matches(const Call& call, const json::Path& pat
   }
   call.tx->keep_in_one_entry();  // the reply may still be refused
   if (const auto done = written(write_edits(*object, editor)); !done) {
-    call.reply.error("ERR " + done.error());
+    call.reply.error("ERR " + done.error().message);
     return std::nullopt;
   }
   return replies;
@@ -291,7 +292,7 @@ void json_del(Call& call) {
     count += editor.remove(matches[i]) ? 1 : 0;
   }
   const auto done = written(write_edits(*object, editor));
-  done ? call.reply.integer(count) : call.reply.error("ERR " + done.error());
+  done ? call.reply.integer(count) : call.reply.error("ERR " + done.error().message);
 }
 
 // A container stays the same one, so concurrent inserts are kept.
@@ -350,11 +351,11 @@ void json_strappend(Call& call) {
     const std::string_view head = match.node.text;
     const json::Value both{std::string(head.substr(0, head.size() - 1)).append(tail->text, 1)};
     if (both.text.size() > limit) {
-      return std::unexpected("the value would have " + std::to_string(both.text.size()) +
+      return errors::invalid("the value would have " + std::to_string(both.text.size()) +
                              " bytes; the limit is " + std::to_string(limit) + " (--max-value)");
     }
     if (!match.reader.spend(both.text.size() / 256)) {
-      return std::unexpected(json::message(json::EditError::too_much_work));
+      return errors::invalid(json::message(json::EditError::too_much_work));
     }
     match.editor.replace(match.node, both);
     return std::ssize(json::unquote(both.text));
@@ -394,7 +395,7 @@ Edited<json::Number> calculate(Arithmetic op, json::Number a, json::Number b) {
       return json::saturated_number(*result);
     }
     if (are_signed) {
-      return std::unexpected("numeric overflow");
+      return errors::invalid("numeric overflow");
     }
   }
   const double x = json::as_double(a);
@@ -403,7 +404,7 @@ Edited<json::Number> calculate(Arithmetic op, json::Number a, json::Number b) {
                         : op == Arithmetic::multiply ? x * y
                                                      : std::pow(x, y);
   return std::isfinite(result) ? Edited<json::Number>(result)
-                               : std::unexpected("result is not a number");
+                               : errors::invalid("result is not a number");
 }
 
 // RESP2 has the results as JSON text, RESP3 as an array of numbers.
@@ -436,7 +437,7 @@ void json_arithmetic(Call& call) {
       return std::nullopt;
     }
     if (!json::is_number(operand->kind())) {
-      return std::unexpected("bad input number");
+      return errors::invalid("bad input number");
     }
     const auto result =
         TRY(calculate(op, json::number_of(match.node.text), json::number_of(operand->text)));
@@ -467,7 +468,7 @@ void insert_json(Call& call, std::optional<std::int64_t> index, std::size_t firs
         const auto length = static_cast<std::int64_t>(match.reader.count_children(match.node));
         const std::int64_t at = index.value_or(length) + (index.value_or(0) < 0 ? length : 0);
         if (at < 0 || at > length) {
-          return std::unexpected("index out of bounds");
+          return errors::invalid("index out of bounds");
         }
         match.editor.insert(match.node, static_cast<std::size_t>(at),
                             static_cast<std::size_t>(length), values);

@@ -137,7 +137,7 @@ void write_copy(const Object& from, Object& to) {
       break;
     case ObjectType::json:
       if (const auto set = restore_document(to, replica::document_text(from)); !set) {
-        tx.fail({StoreError::Code::refused, set.error()});
+        tx.fail({StoreError::Code::refused, set.error().message});
       }
       break;
     case ObjectType::hyperloglog: {

@@ -34,7 +34,7 @@ void setuser(Call& call) {
   }
   const auto rules = join_selectors(call.args.subspan(3));
   if (!rules) {
-    call.reply.error("ERR Unmatched parenthesis in acl selector starting at '" + rules.error() +
+    call.reply.error("ERR Unmatched parenthesis in acl selector starting at '" + rules.error().message +
                      "'.");
     return;
   }
@@ -195,7 +195,7 @@ void load_users(Call& call) {
   };
   const auto text = tools.read_users();
   if (!text) {
-    refuse(text.error());
+    refuse(text.error().message);
     return;
   }
   WantedKeys wanted(call);
@@ -206,7 +206,7 @@ void load_users(Call& call) {
     return;
   }
   if (!users) {
-    refuse(users.error());
+    refuse(users.error().message);
     return;
   }
   bool is_replaced = false;
@@ -237,7 +237,7 @@ void save_users(Call& call) {
     text += line_about_user(*user) + "\n";
   }
   if (const auto written = call.server.options().access_tools->write_users(text); !written) {
-    call.reply.error("ERR There was an error trying to save the ACLs: " + written.error());
+    call.reply.error("ERR There was an error trying to save the ACLs: " + written.error().message);
     return;
   }
   call.reply.ok();

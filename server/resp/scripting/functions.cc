@@ -54,7 +54,7 @@ Functions::~Functions() = default;
 
 // ---------------------------------------------------------------- libraries
 
-std::expected<std::vector<scripts::RegisteredFunction>, std::string> Functions::run_code(
+Expected<std::vector<scripts::RegisteredFunction>> Functions::run_code(
     std::string_view code) {
   if (!interpreter_) {
     interpreter_ = std::make_unique<scripts::Interpreter>(
@@ -135,21 +135,21 @@ bool Functions::refresh(Call& call) {
   return true;
 }
 
-std::expected<Functions::Named, std::string> Functions::compile(std::string_view code,
+Expected<Functions::Named> Functions::compile(std::string_view code,
                                                                 const Libraries& others,
                                                                 bool replaces) {
   auto name = TRY(scripts::library_name(code));
   if (!replaces && others.contains(name)) {
-    return std::unexpected("Library '" + name + "' already exists");
+    return errors::conflict("Library '" + name + "' already exists");
   }
   if (code.size() > max_element_bytes) {
-    return std::unexpected("the library has " + std::to_string(code.size()) +
+    return errors::invalid("the library has " + std::to_string(code.size()) +
                            " bytes; the limit is " + std::to_string(max_element_bytes));
   }
   auto functions = TRY(run_code(code));
   Named library{std::move(name), {std::string(code), std::move(functions)}};
   if (library.library.functions.empty()) {
-    return std::unexpected("No functions registered");
+    return errors::invalid("No functions registered");
   }
   for (const auto& [other, theirs] : others) {
     for (const auto& function : theirs.functions) {
@@ -159,7 +159,7 @@ std::expected<Functions::Named, std::string> Functions::compile(std::string_view
       if (other != library.name && same != library.library.functions.end()) {
         std::string error = "Function " + same->name + " already exists";
         forget(library.library);
-        return std::unexpected(std::move(error));
+        return errors::conflict(std::move(error));
       }
     }
   }
@@ -248,7 +248,7 @@ void Functions::load(Call& call) {
   }
   auto library = compile(call.args.back(), libraries_, replaces);
   if (!library) {
-    call.reply.error("ERR " + library.error());
+    call.reply.error("ERR " + library.error().message);
     return;
   }
   call.reply.bulk(library->name);
@@ -430,13 +430,13 @@ void Functions::restore(Call& call) {
   for (const std::string& code : *codes) {
     const auto name = scripts::library_name(code);
     auto library = name && !flushes && !replaces && libraries_.contains(*name)
-                       ? std::unexpected("Library " + *name + " already exists")
+                       ? errors::conflict("Library " + *name + " already exists")
                        : compile(code, flushes ? none : libraries_, true);
     if (!library) {
       for (const Named& compiled : libraries) {
         forget(compiled.library);
       }
-      call.reply.error("ERR " + library.error());
+      call.reply.error("ERR " + library.error().message);
       return;
     }
     libraries.push_back(std::move(*library));

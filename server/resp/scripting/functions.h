@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <memory>
 #include <optional>
@@ -12,6 +11,7 @@
 
 #include "server/resp/call.h"
 #include "server/scripts/interpreter.h"
+#include "common/error.h"
 
 namespace starling::resp {
 
@@ -63,10 +63,10 @@ class Functions {
   // Forgets a library, unless the transaction that has replaced or deleted it is discarded.
   void retire(Call& call, Named library);
   void name_functions();
-  std::expected<std::vector<scripts::RegisteredFunction>, std::string> run_code(
+  Expected<std::vector<scripts::RegisteredFunction>> run_code(
       std::string_view code);
   // Loads the code. Refuses functions that one of `others` has already. The error text is Redis's.
-  std::expected<Named, std::string> compile(std::string_view code, const Libraries& others,
+  Expected<Named> compile(std::string_view code, const Libraries& others,
                                             bool replaces);
   void keep(Call& call, InternalTexts& texts, Named library);
 

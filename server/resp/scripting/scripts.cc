@@ -60,7 +60,7 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
   }
   auto head = scripts::script_head(text);
   if (!head) {
-    call.reply.error("ERR " + head.error());
+    call.reply.error("ERR " + head.error().message);
     return nullptr;
   }
   if (scripts_.size() >= max_compiled || holds_much_memory() ||
@@ -73,7 +73,7 @@ Scripts::BySha::value_type* Scripts::compile(Call& call, std::string_view text) 
   }
   const auto function = interpreter_->compile(text.substr(head->size), "@user_script");
   if (!function) {
-    call.reply.error("ERR Error compiling script (new function): " + function.error());
+    call.reply.error("ERR Error compiling script (new function): " + function.error().message);
     return nullptr;
   }
   const auto sha = scripts::sha1_hex(text);

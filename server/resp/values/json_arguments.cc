@@ -20,7 +20,7 @@ std::optional<json::Path> path_argument(const Call& call, std::size_t i) {
   }
   auto path = json::parse_path(call[i]);
   if (!path) {
-    call.reply.error("ERR " + path.error());
+    call.reply.error("ERR " + path.error().message);
     return std::nullopt;
   }
   return std::move(*path);
@@ -33,7 +33,7 @@ std::optional<json::Value> json_argument(const Call& call, std::size_t i) {
   auto value = json::parse(
       call[i], [&](std::size_t bytes) { return call.tx->step() && call.tx->charge(bytes); });
   if (!value) {
-    call.reply.error("ERR " + value.error());
+    call.reply.error("ERR " + value.error().message);
     return std::nullopt;
   }
   return std::move(*value);

@@ -10,9 +10,9 @@ TEST_CASE("a certificate reads as it was asked for") {
   const auto made =
       issue(authority,
             {.name = "a", .names = {"a.c1", "10.0.0.1", "fe80::1"}, .life = std::chrono::days(30)});
-  REQUIRE_MESSAGE(made, made.error());
+  REQUIRE_MESSAGE(made, made.error().message);
   const auto read = read_certificates(made->certificate);
-  REQUIRE_MESSAGE(read, read.error());
+  REQUIRE_MESSAGE(read, read.error().message);
   REQUIRE(read->size() == 1);
   const Certificate& one = read->front();
   CHECK(one.subject == "a");
@@ -39,7 +39,7 @@ TEST_CASE("names that are no names, and files that do not belong together, are r
   mixed.key = test::pems_of(authority, {"b"}).key;
   const auto context = Context::make(mixed, {});
   REQUIRE_FALSE(context);
-  CHECK(context.error() == "the key does not belong to the certificate");
+  CHECK(context.error().message == "the key does not belong to the certificate");
 }
 
 TEST_CASE("a certificate that is cut off is damage, and one in a comment is none") {

@@ -18,7 +18,7 @@ using std::chrono::days;
 
 inline tls::Issued authority(const std::string& name = "test authority") {
   auto made = tls::make_authority(name, days(10));
-  REQUIRE_MESSAGE(made, made.error());
+  REQUIRE_MESSAGE(made, made.error().message);
   return *made;
 }
 
@@ -26,13 +26,13 @@ inline tls::Issued authority(const std::string& name = "test authority") {
 inline tls::Pems pems_of(const tls::Issued& authority, std::vector<std::string> names,
                          days life = days(10)) {
   auto issued = tls::issue(authority, {.name = "end", .names = std::move(names), .life = life});
-  REQUIRE_MESSAGE(issued, issued.error());
+  REQUIRE_MESSAGE(issued, issued.error().message);
   return {issued->certificate, issued->key, authority.certificate};
 }
 
 inline tls::Context context(const tls::Pems& pems, const tls::Rules& rules = {}) {
   auto made = tls::Context::make(pems, rules);
-  REQUIRE_MESSAGE(made, made.error());
+  REQUIRE_MESSAGE(made, made.error().message);
   return *made;
 }
 

@@ -301,10 +301,10 @@ TEST_CASE("the sample of the configuration file shows every flag, with its defau
   CHECK(sample.while_running == while_running);
 
   auto given = parse_config_text(sample.text, "kvd.toml");
-  REQUIRE_MESSAGE(given, given.error());
+  REQUIRE_MESSAGE(given, given.error().message);
   CHECK(given->size() == keys.size());
   const auto config = configure(std::move(*given), host);
-  REQUIRE_MESSAGE(config, config.error());
+  REQUIRE_MESSAGE(config, config.error().message);
   const Config usual;
   CHECK(config->data == "/var/lib/starling");
   CHECK(config->cluster == usual.cluster);
@@ -328,7 +328,7 @@ TEST_CASE("a value of the configuration file has the form that TOML has for it")
   const auto given = parse_config_text(
       "join = ['a:1', 'b:2']\nmax-clients = 7\nmemory = 67108864\ninsecure = true\nsync = 'os'\n",
       "f");
-  REQUIRE_MESSAGE(given, given.error());
+  REQUIRE_MESSAGE(given, given.error().message);
   CHECK(given->at("--join").text == "a:1,b:2");
   CHECK(given->at("--max-clients").text == "7");
   CHECK(given->at("--memory").text == "67108864");
@@ -360,7 +360,7 @@ TEST_CASE("a mistake in the configuration file is named with its line") {
     const auto given = parse_config_text(text, "f");
     CAPTURE(sentence);
     REQUIRE_FALSE(given);
-    CHECK_MESSAGE(given.error().contains(sentence), given.error());
+    CHECK_MESSAGE(given.error().message.contains(sentence), given.error().message);
   }
 }
 

@@ -25,8 +25,8 @@ TEST_CASE("what is no URL of a server is refused with a reason") {
     CAPTURE(text);
     const auto url = parse_url(text);
     REQUIRE_FALSE(url);
-    CHECK_FALSE(url.error().empty());
-    CHECK_FALSE(url.error().contains("secret"));
+    CHECK_FALSE(url.error().message.empty());
+    CHECK_FALSE(url.error().message.contains("secret"));
   }
 }
 

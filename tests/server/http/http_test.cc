@@ -17,11 +17,11 @@ using test::RawSocket;
 struct Bench {
   explicit Bench(milliseconds timeout = milliseconds(10'000)) {
     auto socket = net::listen_on({"127.0.0.1", 0}, "--http");
-    REQUIRE_MESSAGE(socket, socket.error());
+    REQUIRE_MESSAGE(socket, socket.error().message);
     port = socket->address().port;
     auto opened = AdminServer::open(std::move(*socket), {.data = "/", .request_timeout = timeout},
                                     board, rejections);
-    REQUIRE_MESSAGE(opened, opened.error());
+    REQUIRE_MESSAGE(opened, opened.error().message);
     server = std::move(*opened);
   }
 

@@ -35,7 +35,7 @@ class RunningNode {
     thread_ = std::thread([this, config = std::move(config), ready = std::move(ready)]() mutable {
       auto node = Node::open(std::move(config), log.log);
       if (!node) {
-        ready.set_value(node.error());
+        ready.set_value(node.error().message);
         return;
       }
       node_ = node->get();
@@ -176,9 +176,9 @@ TEST_CASE("a busy port is named, with its flag and what to do, and leaves the di
   test::ReadableLog log;
   const auto opened = Node::open(second, log.log);
   REQUIRE_FALSE(opened);
-  CHECK_MESSAGE(opened.error().starts_with("--client 127.0.0.1:"), opened.error());
-  CHECK(opened.error().contains("Address already in use"));
-  CHECK(opened.error().contains("port 0 takes a free one"));
+  CHECK_MESSAGE(opened.error().message.starts_with("--client 127.0.0.1:"), opened.error().message);
+  CHECK(opened.error().message.contains("Address already in use"));
+  CHECK(opened.error().message.contains("port 0 takes a free one"));
   CHECK_FALSE(std::filesystem::exists(directory / "e"));
 }
 
@@ -188,7 +188,7 @@ TEST_CASE("a directory in use is refused, and the one who has it does not notice
   test::ReadableLog log;
   const auto opened = Node::open(config_in(directory / "d"), log.log);
   REQUIRE_FALSE(opened);
-  CHECK_MESSAGE(opened.error().contains((directory / "d").string()), opened.error());
+  CHECK_MESSAGE(opened.error().message.contains((directory / "d").string()), opened.error().message);
   RawSocket client(node.port("client"));
   CHECK(exchange(client, hello() + request(1, wire::CommandCode::set, "k", {"v"}), 2).size() == 2);
 }
@@ -203,7 +203,7 @@ TEST_CASE("another cluster's directory is refused") {
   test::ReadableLog log;
   const auto opened = Node::open(other, log.log);
   REQUIRE_FALSE(opened);
-  CHECK_MESSAGE(opened.error().contains("elsewhere"), opened.error());
+  CHECK_MESSAGE(opened.error().message.contains("elsewhere"), opened.error().message);
 }
 
 TEST_CASE("a member that cannot be resolved keeps nobody from stopping") {

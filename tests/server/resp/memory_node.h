@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
-#include <expected>
 #include <functional>
 #include <memory>
 #include <random>
@@ -17,6 +16,7 @@
 
 #include "server/resp/backend.h"
 #include "tests/support/memory_store.h"
+#include "common/error.h"
 
 namespace starling::test {
 
@@ -67,9 +67,9 @@ class MemoryNode final : public resp::Backend {
     logged.push_back((warns ? "warning " : "") + std::string(line));
   }
   std::vector<std::string> logged;
-  [[nodiscard]] std::expected<void, std::string> change(const NewOptions& options) override {
+  [[nodiscard]] Expected<void> change(const NewOptions& options) override {
     if (options.back().second == "wrong") {
-      return std::unexpected(options.back().first + " is wrong");
+      return errors::invalid(options.back().first + " is wrong");
     }
     changed = options;
     return {};

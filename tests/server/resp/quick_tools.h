@@ -9,6 +9,7 @@
 
 #include "common/tls/password.h"
 #include "server/resp/access/access_tools.h"
+#include "common/error.h"
 
 namespace starling::test {
 
@@ -35,8 +36,8 @@ class QuickTools final : public resp::AccessTools {
     audited.push_back(std::string(user).append(": ").append(action));
   }
   [[nodiscard]] std::string users_file() const override { return file_name; }
-  [[nodiscard]] std::expected<std::string, std::string> read_users() override { return file; }
-  [[nodiscard]] std::expected<void, std::string> write_users(std::string_view text) override {
+  [[nodiscard]] Expected<std::string> read_users() override { return file; }
+  [[nodiscard]] Expected<void> write_users(std::string_view text) override {
     file = text;
     return {};
   }

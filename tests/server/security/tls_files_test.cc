@@ -36,7 +36,7 @@ struct CertificateBench {
 TEST_CASE("changed certificates are loaded once they fit together and lie still") {
   CertificateBench bench;
   auto files = bench.open();
-  REQUIRE_MESSAGE(files, files.error());
+  REQUIRE_MESSAGE(files, files.error().message);
   const auto before = files->rules().client;
   CHECK_FALSE(files->poll());
 
@@ -89,9 +89,9 @@ TEST_CASE("a wrong file is named at the start, and an open key is warned of") {
   std::ofstream(bench.directory / "ca.crt") << "nothing";
   const auto broken = bench.open();
   REQUIRE_FALSE(broken);
-  CHECK_MESSAGE(broken.error().contains("ca.crt: is not a PEM file"), broken.error());
+  CHECK_MESSAGE(broken.error().message.contains("ca.crt: is not a PEM file"), broken.error().message);
   std::filesystem::remove(bench.directory / "tls.key");
-  CHECK(bench.open().error().contains("tls.key: No such file"));
+  CHECK(bench.open().error().message.contains("tls.key: No such file"));
 }
 
 }  // namespace

@@ -15,13 +15,14 @@
 #include "server/traces/tracer.h"
 #include "tests/server/support/fakes.h"
 #include "tests/server/support/listener.h"
+#include "common/error.h"
 
 namespace starling::traces {
 namespace {
 
 using namespace std::chrono_literals;
 using Json = nlohmann::json;
-using Answer = std::expected<http::PostAnswer, std::string>;
+using Answer = Expected<http::PostAnswer>;
 
 const Resource resource{.cluster = "birds", .node = "a", .version = "1"};
 
@@ -130,8 +131,8 @@ TEST_CASE("the answer of a collector tells how many spans it has refused") {
 
 TEST_CASE("spans wait while the collector is unreachable, and one line of the log says so") {
   test::ReadableLog log;
-  FakeCollector collector({std::unexpected("cannot be reached"),
-                           std::unexpected("cannot be reached"),
+  FakeCollector collector({errors::invalid("cannot be reached"),
+                           errors::invalid("cannot be reached"),
                            http::PostAnswer{.status = 503, .body = {}}});
   Exporter exporter("http://c", collector.line(), resource, quick, log.log);
   std::vector<Span> spans{span(), span()};
@@ -295,16 +296,16 @@ TEST_CASE("a POST to nobody, to silence and to another protocol ends with a reas
     port = gone.port();
   }
   http::HttpPost nobody({false, {"127.0.0.1", port}, "/"}, "text/plain");
-  CHECK(nobody.send("x", 5s).error().starts_with("cannot be reached"));
+  CHECK(nobody.send("x", 5s).error().message.starts_with("cannot be reached"));
 
   const test::Listener silent;
   http::HttpPost unheard({false, {"127.0.0.1", silent.port()}, "/"}, "text/plain");
-  CHECK(unheard.send("x", 100ms).error() == "does not answer in time");
+  CHECK(unheard.send("x", 100ms).error().message == "does not answer in time");
   std::thread later([&] {
     std::this_thread::sleep_for(100ms);
     unheard.cancel();
   });
-  CHECK(unheard.send("x", 60s).error() == "was not waited for");
+  CHECK(unheard.send("x", 60s).error().message == "was not waited for");
   later.join();
 
   test::Listener other;
@@ -314,7 +315,7 @@ TEST_CASE("a POST to nobody, to silence and to another protocol ends with a reas
     connection.write("SSH-2.0-other\r\n\r\n");
   });
   http::HttpPost wrong({false, {"127.0.0.1", other.port()}, "/"}, "text/plain");
-  CHECK(wrong.send("x", 30s).error() == "does not speak HTTP");
+  CHECK(wrong.send("x", 30s).error().message == "does not speak HTTP");
   serving.join();
 }
 

@@ -14,6 +14,7 @@
 #include "tests/sim/base/redis_command.h"
 #include "tests/sim/base/timeline.h"
 #include "tests/sim/world/fiber_command.h"
+#include "common/error.h"
 
 namespace starling::sim {
 namespace {
@@ -276,7 +277,7 @@ class RedisPort::Node final : public resp::Backend {
   [[nodiscard]] std::uint64_t random() override { return door_.random_.next(); }
   [[nodiscard]] resp::NodeFacts facts() const override { return {}; }
   void log_line(bool, std::string_view) override {}
-  std::expected<void, std::string> change(const NewOptions&) override { return {}; }
+  Expected<void> change(const NewOptions&) override { return {}; }
   void shut_down() override {}
 
  private:

@@ -111,7 +111,7 @@ int run_verify(Session& session, const Invocation& call) {
   }
   const auto view = parse_status(*answer);
   if (!view) {
-    return fail(globals, malformed_reply("verify", view.error(), session.where()));
+    return fail(globals, malformed_reply("verify", view.error().message, session.where()));
   }
   std::vector<MemberCheck> members = checks_of(session, *view, rate);
   if (const auto read = read_members(members); !read) {

@@ -15,14 +15,15 @@
 #include "client/kvctl/feed/mirror/prefix_mirror.h"
 #include "client/kvctl/feed/service.h"
 #include "common/try.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
 
-std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocation& call) {
+Expected<std::vector<MirrorPlan>> mirror_plans(const Invocation& call) {
   const auto interval = parse_duration(call.option("--interval", "1s"));
   if (!interval) {
-    return std::unexpected("--interval requires a time such as 1s or 100ms");
+    return errors::invalid("--interval requires a time such as 1s or 100ms");
   }
   std::vector<MirrorPlan> plans;
   for (const bool is_up : {false, true}) {
@@ -31,8 +32,7 @@ std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocatio
         return prefixes_overlap(prefix, other.prefix);
       };
       if (prefixes_overlap(prefix, mirror_state_prefix) || std::ranges::any_of(plans, overlaps)) {
-        return std::unexpected(
-            fmt::format("the prefix '{}' overlaps another one, or {} with the cursors", prefix,
+        return errors::invalid(fmt::format("the prefix '{}' overlaps another one, or {} with the cursors", prefix,
                         mirror_state_prefix));
       }
       plans.push_back({.prefix = std::move(prefix),
@@ -47,37 +47,36 @@ std::expected<std::vector<MirrorPlan>, std::string> mirror_plans(const Invocatio
     }
   }
   if (plans.empty()) {
-    return std::unexpected("name a prefix with --down or --up");
+    return errors::invalid("name a prefix with --down or --up");
   }
   if (call.has("--overwrite") && plans.front().is_up != plans.back().is_up) {
-    return std::unexpected(
-        "--overwrite takes one direction: --down replaces keys of the edge, --up those of the hub");
+    return errors::invalid("--overwrite takes one direction: --down replaces keys of the edge, --up those of the hub");
   }
   if (call.option("--hub-name").contains(':')) {
-    return std::unexpected("--hub-name must not have a colon");
+    return errors::invalid("--hub-name must not have a colon");
   }
   return plans;
 }
 
-std::expected<Globals, std::string> hub_globals(const Globals& edge, const Invocation& call) {
+Expected<Globals> hub_globals(const Globals& edge, const Invocation& call) {
   Globals hub;
   hub.timeout = edge.timeout;
   hub.nodes = comma_list(call.option("--hub"));
   if (hub.nodes.empty() || std::ranges::count(hub.nodes, "") > 0) {
-    return std::unexpected("--hub requires the addresses of its nodes, as a:7001,b:7001");
+    return errors::invalid("--hub requires the addresses of its nodes, as a:7001,b:7001");
   }
   const Tls tls{.authority = call.option("--hub-tls-ca"),
                 .certificate = call.option("--hub-tls-cert"),
                 .key = call.option("--hub-tls-key")};
   if (tls.certificate.empty() != tls.key.empty()) {
-    return std::unexpected("--hub-tls-cert and --hub-tls-key must be given together");
+    return errors::invalid("--hub-tls-cert and --hub-tls-key must be given together");
   }
   if (!tls.authority.empty() || !tls.certificate.empty()) {
     hub.tls = tls;
   }
   const std::string file = call.option("--hub-password-file");
   if (file.empty() && call.has("--hub-user")) {
-    return std::unexpected("--hub-user requires --hub-password-file");
+    return errors::invalid("--hub-user requires --hub-password-file");
   }
   if (!file.empty()) {
     hub.user = call.option("--hub-user", "default");
@@ -127,7 +126,7 @@ int run_mirror(Session& session, const Invocation& call) {
   auto plans = mirror_plans(call);
   const auto of_hub = plans ? hub_globals(globals, call) : std::unexpected(plans.error());
   if (!of_hub) {
-    return fail(globals, usage_failure("mirror: " + of_hub.error(), "kvctl help mirror"));
+    return fail(globals, usage_failure("mirror: " + of_hub.error().message, "kvctl help mirror"));
   }
   for (MirrorPlan& plan : *plans) {
     plan.db = globals.db;

@@ -1,6 +1,5 @@
 // kvctl mqtt: its options.
 #include <algorithm>
-#include <expected>
 #include <string>
 #include <thread>
 #include <vector>
@@ -10,16 +9,17 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/mqtt/mqtt_bridge.h"
 #include "client/kvctl/feed/service.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
 
-std::expected<BrokerSettings, std::string> broker_settings(const Invocation& call) {
+Expected<BrokerSettings> broker_settings(const Invocation& call) {
   const std::string address = call.option("--broker", "127.0.0.1:1883");
   const std::size_t colon = address.rfind(':');
   const auto port = parse_count(colon == std::string::npos ? "" : address.substr(colon + 1));
   if (colon == 0 || !port || *port < 1 || *port > 65'535) {
-    return std::unexpected("--broker requires host:port, as 127.0.0.1:1883");
+    return errors::invalid("--broker requires host:port, as 127.0.0.1:1883");
   }
   BrokerSettings settings{.host = address.substr(0, colon),
                           .port = static_cast<int>(*port),
@@ -29,14 +29,14 @@ std::expected<BrokerSettings, std::string> broker_settings(const Invocation& cal
                 .certificate = call.option("--broker-tls-cert"),
                 .key = call.option("--broker-tls-key")};
   if (tls.certificate.empty() != tls.key.empty() || (tls.authority.empty() && !tls.key.empty())) {
-    return std::unexpected("--broker-tls-cert and --broker-tls-key need each other and the CA");
+    return errors::invalid("--broker-tls-cert and --broker-tls-key need each other and the CA");
   }
   settings.tls = tls.authority.empty() ? std::nullopt : std::optional(tls);
   if (const std::string file = call.option("--broker-password-file"); !file.empty()) {
     auto password = read_password(file, settings.user);
     if (!password || settings.user.empty()) {
-      return std::unexpected(password ? "--broker-password-file requires --broker-user"
-                                      : password.error());
+      return errors::invalid(password ? "--broker-password-file requires --broker-user"
+                                      : password.error().message);
     }
     settings.password = std::move(*password);
   }
@@ -90,7 +90,7 @@ int run_mqtt(Session& session, const Invocation& call) {
                         .max_entries = parse_count(call.option("--max-entries", "0")).value_or(-1),
                         .published_prefix = call.option("--publish"),
                         .topic_prefix = call.option("--topic-prefix")};
-  if (const std::string problem = broker ? problem_of(plan, call) : broker.error();
+  if (const std::string problem = broker ? problem_of(plan, call) : broker.error().message;
       !problem.empty()) {
     return fail(globals, usage_failure("mqtt: " + problem, "kvctl help mqtt"));
   }

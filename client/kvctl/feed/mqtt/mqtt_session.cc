@@ -111,15 +111,19 @@ std::vector<SessionRecord> session_candidates(std::vector<SessionRecord> records
   return records;
 }
 
-// The error is the ID of a session that this bridge needs, and that another one has.
-std::expected<SessionRecord, std::string> try_claim_session(
+// Another bridge has the session that this one needs.
+struct SessionInUse {
+  std::string client_id;
+};
+
+std::expected<SessionRecord, SessionInUse> try_claim_session(
     const BridgePlan& plan, const std::vector<SessionRecord>& records, SessionRecord wanted) {
   const auto recorded = [&] {
     return std::ranges::find(records, wanted.client_id, &SessionRecord::client_id);
   };
   if (!wanted.is_default_id) {
     if (!lock_session(wanted)) {
-      return std::unexpected(wanted.client_id);
+      return std::unexpected(SessionInUse{wanted.client_id});
     }
     return recorded() == records.end() ? wanted : *recorded();
   }
@@ -131,7 +135,7 @@ std::expected<SessionRecord, std::string> try_claim_session(
       return record;
     }
     if (!is_shared && filter_set(record.filters) == filters) {
-      return std::unexpected(record.client_id);
+      return std::unexpected(SessionInUse{record.client_id});
     }
   }
   for (int number = 0;; ++number) {
@@ -141,7 +145,7 @@ std::expected<SessionRecord, std::string> try_claim_session(
       return wanted;
     }
     if (recorded() == records.end() && !is_shared) {
-      return std::unexpected(wanted.client_id);
+      return std::unexpected(SessionInUse{wanted.client_id});
     }
   }
 }
@@ -202,10 +206,9 @@ SessionRecord claim_session(const BridgePlan& plan, MessageStore& store, BridgeS
       warn_of_other_sessions(records, *claimed, plan, status);
       return *claimed;
     }
-    if (std::exchange(holder, claimed.error()) != claimed.error()) {
+    if (const std::string& id = claimed.error().client_id; std::exchange(holder, id) != id) {
       status.note(
-          fmt::format("another bridge on this host has the client ID {}; waiting until it ends",
-                      claimed.error()));
+          fmt::format("another bridge on this host has the client ID {}; waiting until it ends", id));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }

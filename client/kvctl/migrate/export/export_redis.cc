@@ -124,7 +124,7 @@ int export_to_redis(Session& session, const Invocation& call) {
       if (const auto parsed = parse_ndjson(line, 0)) {
         written = target->write(*parsed, asked_at_ms);
       } else {
-        target->leave_out(parsed.error());
+        target->leave_out(parsed.error().message);
       }
     }
     if (!written) {

@@ -323,7 +323,7 @@ migration::RedisResult<migration::RdbSummary> FollowedServer::read_copy(
     return std::unexpected(copy.error());
   }
   const migration::RedisError lost = replica_->error();
-  return std::unexpected(lost.message.empty() ? summary.error() : lost);
+  return std::unexpected(lost.message.empty() ? summary.error().message : lost);
 }
 
 FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds timeout) {
@@ -343,7 +343,7 @@ FollowedServer::Ended FollowedServer::apply(std::chrono::milliseconds timeout) {
     return done.error();
   }
   if (!args) {
-    return unreachable(args.error());
+    return unreachable(args.error().message);
   }
   const auto sent = messages_.has_messages() ? publish_messages()
                     : got == 0               ? applier_.drain()
@@ -453,7 +453,7 @@ FollowedServer::Ended FollowedServer::take_over_slots(const std::string& import,
     return !counts || applier_.replay(db, std::move(args));
   });
   if (!replayed) {
-    return unreachable(replayed.error());
+    return unreachable(replayed.error().message);
   }
   if (!rebuilt.empty() && rebuilt.rbegin()->db != 0) {  // its own replicas get them wrong, too
     left_out_.note(

@@ -90,7 +90,7 @@ class AofImport {
         return failure;
       }
       if (!dump) {
-        return wrong(dump.error());
+        return wrong(dump.error().message);
       }
       left_out_.add(dump->left_out);
       left_out_.add(load_libraries(options_, dump->libraries));
@@ -167,7 +167,7 @@ class AofImport {
         }
       }
       if (!words) {
-        return fmt::format("at byte {} of the commands: {}", parser.position(), words.error());
+        return fmt::format("at byte {} of the commands: {}", parser.position(), words.error().message);
       }
       progress.show(source.position(), applied_changes());
       got = source.read(buffer.data(), buffer.size());
@@ -235,14 +235,14 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
   }
   const auto files = append_only_files(path);
   if (!files) {
-    return fail(globals, import_failure(fmt::format("import: {}: {}", path, files.error())));
+    return fail(globals, import_failure(fmt::format("import: {}: {}", path, files.error().message)));
   }
   std::vector<ByteSource> sources;  // open all before the first is loaded
   for (const fs::path& file : *files) {
     auto source = ByteSource::open(file);
     if (!source) {
       return fail(globals, import_failure(fmt::format("import: cannot read {}: {}", file.string(),
-                                                      source.error()),
+                                                      source.error().message),
                                           "copy the whole directory; nothing was loaded"));
     }
     sources.push_back(std::move(*source));

@@ -37,7 +37,7 @@ std::vector<std::string> manifests_of(const fs::path& path) {
 
 // A line is: file appendonly.aof.2.incr.aof seq 2 type i
 // The base (b) comes first, then the changes (i) by their numbers. History (h) is of no use.
-std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manifest) {
+Expected<std::vector<fs::path>> files_of(const fs::path& manifest) {
   constexpr std::int64_t place_of_base = -1;
   std::map<std::int64_t, fs::path> files;
   std::ifstream lines(manifest);
@@ -54,16 +54,15 @@ std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manif
     const auto number = parse_count(facts["seq"]);
     const std::string& type = facts["type"];
     if (!number || facts["file"].empty() || (type != "b" && type != "i" && type != "h")) {
-      return std::unexpected(fmt::format("the line '{}' is not that of a manifest", line));
+      return errors::invalid(fmt::format("the line '{}' is not that of a manifest", line));
     }
     const std::int64_t place = type == "b" ? place_of_base : *number;
     if (type != "h" && !files.emplace(place, manifest.parent_path() / facts["file"]).second) {
-      return std::unexpected(
-          fmt::format("the line '{}' names a second file for the same position", line));
+      return errors::invalid(fmt::format("the line '{}' names a second file for the same position", line));
     }
   }
   if (files.empty()) {
-    return std::unexpected("it names no file");
+    return errors::invalid("it names no file");
   }
   std::vector<fs::path> in_order;
   for (auto& [place, file] : files) {
@@ -76,11 +75,10 @@ std::expected<std::vector<fs::path>, std::string> files_of(const fs::path& manif
 
 bool is_append_only_folder(const std::string& path) { return !manifests_of(path).empty(); }
 
-std::expected<std::vector<fs::path>, std::string> append_only_files(const std::string& path) {
+Expected<std::vector<fs::path>> append_only_files(const std::string& path) {
   const std::vector<std::string> manifests = manifests_of(path);
   if (manifests.size() != 1) {
-    return std::unexpected(
-        fmt::format("it has the files of {} servers; name the manifest of one: {}",
+    return errors::invalid(fmt::format("it has the files of {} servers; name the manifest of one: {}",
                     manifests.size(), fmt::join(manifests, ", ")));
   }
   return files_of(manifests.front());

@@ -14,6 +14,7 @@
 #include "client/kvctl/migrate/load/import_options.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
 #include "common/text/hex.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -21,13 +22,13 @@ namespace {
 using migration::LeftOut;
 using migration::RedisPart;
 
-std::expected<migration::RdbSummary, std::string> read_dump(ByteSource& source,
+Expected<migration::RdbSummary> read_dump(ByteSource& source,
                                                             const Selection& selection,
                                                             const migration::TakePart& take) {
   auto summary =
       migration::read_rdb([&](char* to, std::size_t size) { return source.read(to, size); },
                           {.may_continue = true, .is_wanted = selection.filter()}, take);
-  return source.error().empty() ? std::move(summary) : std::unexpected(source.error());
+  return source.error().empty() ? std::move(summary) : errors::system(source.error());
 }
 
 // `redis-cli --rdb -` leaves the 40 characters behind the dump that end a diskless transfer.
@@ -39,7 +40,7 @@ struct DumpJournal {
   std::uint64_t loaded_keys = 0;  // by an earlier run
 };
 
-std::expected<migration::RdbSummary, std::string> load_keys(ByteSource& source,
+Expected<migration::RdbSummary> load_keys(ByteSource& source,
                                                             const ImportOptions& options,
                                                             const DumpJournal& at,
                                                             ClusterLoader& loader, Intake& intake) {
@@ -90,7 +91,7 @@ std::expected<Summary, Failure> load_dump(const Invocation& call, const ImportOp
   }
   if (!loaded) {
     return std::unexpected(
-        import_failure(fmt::format("import: {}: {}", call.args.front(), loaded.error()),
+        import_failure(fmt::format("import: {}: {}", call.args.front(), loaded.error().message),
                        "the file has changed while it was read; run again"));
   }
   journal.end();
@@ -134,10 +135,10 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
                                                     path, checked->bytes),
                                         "nothing was loaded"));
   }
-  const auto again = checked ? source.rewind() : std::expected<void, std::string>();
+  const auto again = checked ? source.rewind() : Expected<void>();
   if (!checked || !again) {
     return fail(globals, import_failure(fmt::format("import: {}: {}", path,
-                                                    checked ? again.error() : checked.error()),
+                                                    checked ? again.error().message : checked.error().message),
                                         "nothing was loaded; `redis-check-rdb` tells more"));
   }
   if (const auto failure = prepare_to_replace(*options, {checked->stream})) {

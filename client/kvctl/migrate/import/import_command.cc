@@ -51,7 +51,7 @@ NextRecord exported_lines(ByteSource& source, std::uint8_t db) {
       record.line = number;
       record.text = *line;
       record.content = line->size() > longest_line
-                           ? std::unexpected(std::string("the line is longer than 64 MiB"))
+                           ? errors::invalid("the line is longer than 64 MiB")
                            : parse_ndjson(*line, db);
       return true;
     }
@@ -120,7 +120,7 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
   if (form == TextForm::table) {
     auto header = table.header(shape ? &*shape : nullptr);
     if (!header) {
-      return fail(globals, import_failure("import: " + header.error(), "fix the first row"));
+      return fail(globals, import_failure("import: " + header.error().message, "fix the first row"));
     }
     if (table.title_lines() > 0) {
       print_import_note(fmt::format("skipping the title above the column names, up to line {}",
@@ -259,7 +259,7 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
     return fail(globals, options.error());
   }
   if (auto decoded = source.decode(call.option("--encoding")); !decoded) {
-    return fail(globals, import_usage("import: " + decoded.error()));
+    return fail(globals, import_usage("import: " + decoded.error().message));
   }
   const TextForm form = form_of(source);
   if (form == TextForm::table && source.peek(512).contains(std::string(2, '\0'))) {
@@ -331,7 +331,7 @@ int run_import(Session& session, const Invocation& call) {
   }
   auto source = ByteSource::open(path);
   if (!source) {
-    return fail(globals, file_failure("import", "read", path, source.error()));
+    return fail(globals, file_failure("import", "read", path, source.error().message));
   }
   const ImportSource kind = is_dump_of_redis(source->peek(9))      ? ImportSource::dump
                             : is_append_only_file(source->peek(9)) ? ImportSource::commands

@@ -1,6 +1,5 @@
 #include "client/kvctl/migrate/import/source_settings.h"
 
-#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,18 +10,19 @@
 #include "client/kvctl/migrate/load/import_messages.h"
 #include "client/kvctl/migrate/load/import_options.h"
 #include "client/kvctl/redis/redis_source.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
 
 using migration::ask_info;
 using migration::RedisConnection;
-using SourceSetting = std::expected<std::string, std::string>;
+using SourceSetting = Expected<std::string>;
 
 SourceSetting source_config(RedisConnection& redis, std::string_view name) {
   const auto reply = redis.call({"CONFIG", "GET", name});
   if (!reply || reply->parts.size() != 2) {
-    return std::unexpected(reply ? "CONFIG GET does not list it" : reply.error().message);
+    return errors::unavailable(reply ? "CONFIG GET does not list it" : reply.error().message);
   }
   return reply->parts[1].text;
 }
@@ -30,7 +30,7 @@ SourceSetting source_config(RedisConnection& redis, std::string_view name) {
 SourceSetting source_users(RedisConnection& redis) {
   const auto reply = redis.call({"ACL", "USERS"});
   if (!reply) {
-    return std::unexpected(reply.error().message);
+    return errors::unavailable(reply.error().message);
   }
   std::vector<std::string_view> names;
   names.reserve(reply->parts.size());
@@ -49,7 +49,7 @@ SourceSetting source_eviction_policy(RedisConnection& redis) {
 // The advice is given unless the value is the one that a new node has.
 void report_setting(std::string_view name, const SourceSetting& value, std::string_view initial,
                     std::string_view advice) {
-  const std::string shown = !value           ? "unknown (" + value.error() + ")"
+  const std::string shown = !value           ? "unknown (" + value.error().message + ")"
                             : value->empty() ? "off"
                                              : *value;
   print_import_note(fmt::format("{} of the source: {}{}", name, shown,

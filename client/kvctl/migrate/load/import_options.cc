@@ -117,7 +117,7 @@ std::expected<ImportOptions, Failure> import_options(Session& session, const Inv
   if (const std::string db = call.option("--db"); db.contains(':')) {
     auto parsed = Selection::parse_databases(db);
     if (!parsed) {
-      return std::unexpected(import_usage("import: " + parsed.error()));
+      return std::unexpected(import_usage("import: " + parsed.error().message));
     }
     databases = std::move(*parsed);
   }
@@ -152,7 +152,7 @@ std::expected<migration::RedisServer, Failure> redis_server(const Invocation& ca
                                                             std::string_view option) {
   auto url = migration::parse_redis_url(call.option(option));
   if (!url) {
-    return std::unexpected(import_usage(fmt::format("{}: {}", option, url.error())));
+    return std::unexpected(import_usage(fmt::format("{}: {}", option, url.error().message)));
   }
   if (call.has("--redis-cert") != call.has("--redis-key")) {
     return std::unexpected(import_usage("--redis-cert and --redis-key must be given together"));

@@ -13,7 +13,7 @@ constexpr std::uint32_t databases_of_redis_clients = 16;
 
 }  // namespace
 
-std::expected<Selection::Databases, std::string> Selection::parse_databases(std::string_view text) {
+Expected<Selection::Databases> Selection::parse_databases(std::string_view text) {
   const std::string whole(text);
   Databases databases;
   while (!text.empty()) {
@@ -24,20 +24,19 @@ std::expected<Selection::Databases, std::string> Selection::parse_databases(std:
     const auto to = parse_count(pair.substr(std::min(colon + 1, pair.size())));
     constexpr std::int64_t last_database = 254;
     if (!from || !to || *from > 1'000'000 || *to > last_database) {
-      return std::unexpected("--db requires FROM:TO, such as 3:0, not '" + whole + "'");
+      return errors::invalid("--db requires FROM:TO, such as 3:0, not '" + whole + "'");
     }
     const auto target = static_cast<std::uint8_t>(*to);
     const bool is_taken =
         std::ranges::any_of(databases, [&](const auto& one) { return one.second == target; });
     if (is_taken) {
-      return std::unexpected(fmt::format(
+      return errors::invalid(fmt::format(
           "--db {}: two databases would become database {}, where a key of one replaces that of "
           "the other; choose two, or import one after the other",
           whole, target));
     }
     if (!databases.emplace(static_cast<std::uint32_t>(*from), target).second) {
-      return std::unexpected(
-          fmt::format("--db {}: database {} can only go to one place", whole, *from));
+      return errors::invalid(fmt::format("--db {}: database {} can only go to one place", whole, *from));
     }
   }
   return databases;

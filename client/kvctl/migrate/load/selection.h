@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <map>
 #include <optional>
 #include <string>
@@ -11,6 +10,7 @@
 
 #include "common/text/glob.h"
 #include "wire/shard/slots.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -25,7 +25,7 @@ class Selection {
         databases_(std::move(databases)) {}
 
   // "3:0" or "3:0,4:1". The error is a sentence.
-  [[nodiscard]] static std::expected<Databases, std::string> parse_databases(std::string_view text);
+  [[nodiscard]] static Expected<Databases> parse_databases(std::string_view text);
   // The pattern, a blank and the databases, such as "user:* 3:0". Notes and journals store it.
   [[nodiscard]] std::string name() const;
   [[nodiscard]] static Selection of_name(std::string_view name);

@@ -52,7 +52,7 @@ CommandParser::Line CommandParser::number_after(char mark, std::size_t& at,
   return is_number ? Line::number : Line::wrong;
 }
 
-std::expected<std::optional<std::vector<std::string>>, std::string> CommandParser::next() {
+Expected<std::optional<std::vector<std::string>>> CommandParser::next() {
   if (bytes_.size() - at_ < wanted_ || !skip_lines()) {
     return std::nullopt;
   }
@@ -80,7 +80,7 @@ std::expected<std::optional<std::vector<std::string>>, std::string> CommandParse
     return std::nullopt;
   }
   if (line == Line::wrong || count == 0 || count > max_words) {
-    return std::unexpected("this is not a command in Redis's protocol");
+    return errors::corrupt("this is not a command in Redis's protocol");
   }
   wanted_ = 0;
   position_ += at - at_;

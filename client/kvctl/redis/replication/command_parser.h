@@ -2,11 +2,12 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/error.h"
 
 namespace starling::migration {
 
@@ -16,7 +17,7 @@ class CommandParser {
  public:
   void feed(std::string_view bytes);
   // nullopt: more bytes are needed. The error is a sentence without a position.
-  [[nodiscard]] std::expected<std::optional<std::vector<std::string>>, std::string> next();
+  [[nodiscard]] Expected<std::optional<std::vector<std::string>>> next();
   // The number of bytes up to the end of the last command.
   [[nodiscard]] std::uint64_t position() const { return position_; }
   // True if a command has begun whose end is missing.

@@ -39,9 +39,9 @@ class DumpReader {
   DumpReader(const ReadBytes& read, const RdbOptions& options, const TakePart& take)
       : in_(read), options_(options), take_(take) {}
 
-  std::expected<RdbSummary, std::string> run() {
+  Expected<RdbSummary> run() {
     if (auto wrong = header(); !wrong.empty()) {
-      return std::unexpected(std::move(wrong));
+      return errors::corrupt(std::move(wrong));
     }
     rdb::ValueReader values(
         in_, summary_.version, options_.now_ms, take_,
@@ -50,7 +50,7 @@ class DumpReader {
       item(values);
     }
     if (!in_.good()) {
-      return std::unexpected(in_.error());
+      return errors::corrupt(in_.error());
     }
     summary_.bytes = in_.position();
     summary_.unread = in_.unread();
@@ -280,7 +280,7 @@ class DumpReader {
 
 }  // namespace
 
-std::expected<RdbSummary, std::string> read_rdb(const ReadBytes& read, const RdbOptions& options,
+Expected<RdbSummary> read_rdb(const ReadBytes& read, const RdbOptions& options,
                                                 const TakePart& take) {
   return DumpReader(read, options, take).run();
 }

@@ -140,7 +140,7 @@ bool SlotImports::hold(std::uint32_t db, const Args& words) {
   return false;
 }
 
-std::expected<void, std::string> SlotImports::replay(
+Expected<void> SlotImports::replay(
     const std::string& name, const std::function<bool(std::uint32_t db, Args words)>& visit) {
   const auto found = open_.find(name);
   if (found == open_.end()) {
@@ -161,11 +161,11 @@ std::expected<void, std::string> SlotImports::replay(
       }
     }
     if (!words) {
-      return std::unexpected("a temporary file is corrupt: " + words.error());
+      return errors::prefixed("a temporary file is corrupt: ", words.error());
     }
   }
-  return changes.error().empty() ? std::expected<void, std::string>()
-                                 : std::unexpected(changes.error());
+  return changes.error().empty() ? Expected<void>()
+                                 : errors::system(changes.error());
 }
 
 }  // namespace starling::migration

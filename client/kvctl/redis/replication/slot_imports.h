@@ -3,7 +3,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -14,6 +13,7 @@
 #include "client/kvctl/redis/redis_cluster.h"
 #include "client/kvctl/redis/replication/spool.h"
 #include "client/kvctl/redis/words.h"
+#include "common/error.h"
 
 namespace starling::migration {
 
@@ -50,7 +50,7 @@ class SlotImports {
   bool hold(std::uint32_t db, const Args& words);
   // Visits the changes of an import in their order, until `visit` returns false. The error is a
   // sentence about the temporary file.
-  [[nodiscard]] std::expected<void, std::string> replay(
+  [[nodiscard]] Expected<void> replay(
       const std::string& name, const std::function<bool(std::uint32_t db, Args words)>& visit);
 
  private:

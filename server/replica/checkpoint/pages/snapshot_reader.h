@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstddef>
-#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +15,7 @@
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/memtable/cells/counts.h"
 #include "storage/store.h"
+#include "common/error.h"
 
 namespace starling::replica {
 
@@ -102,10 +102,10 @@ class SnapshotReader {
     const bool ours = ByteReader(stored_key).be<std::uint16_t>() == only_group;
     const auto key = ours ? decode_cell_key(stored_key) : std::nullopt;
     auto value = key ? decode_stored(key->cell.kind(), stored, origins_)
-                     : std::expected<CellValue, std::string>(std::unexpected("corrupt key"));
+                     : Expected<CellValue>(errors::corrupt("corrupt key"));
     if (!value) {
       fail({StoreError::Code::corruption,
-            "a stored cell does not decode (" + value.error() + "); the disk is likely corrupt"});
+            "a stored cell does not decode (" + value.error().message + "); the disk is likely corrupt"});
       return std::nullopt;
     }
     return SnapshotRow{std::string(stored_key), *key, std::move(*value),

@@ -10,6 +10,7 @@
 #include "server/replica/base/row_keys.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/memtable/stored/stored_object.h"
+#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -152,7 +153,7 @@ void StateCheck::check_row(const RowIterator& row) {
   const auto decoded = decode_stored(cell->cell.kind(), value, origins_);
   if (!decoded) {
     object_->whole = false;
-    report_problem(key, "a stored cell does not decode: " + decoded.error());
+    report_problem(key, "a stored cell does not decode: " + decoded.error().message);
     return;
   }
   const Digest digest = digest_of(*cell, *decoded);
@@ -166,7 +167,7 @@ void StateCheck::check_row(const RowIterator& row) {
       const auto stored = snapshot_.get(other);
       const auto twin = stored && *stored
                             ? decode_stored(half.kind(), **stored, origins_)
-                            : std::expected<CellValue, std::string>(empty_cell(half.kind()));
+                            : Expected<CellValue>(empty_cell(half.kind()));
       return twin && is_present(*twin);
     });
   }

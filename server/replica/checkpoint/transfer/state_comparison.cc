@@ -13,6 +13,7 @@
 #include "server/replica/checkpoint/transfer/peer_rows.h"
 #include "server/replica/checkpoint/transfer/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_finder.h"
+#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -23,9 +24,9 @@ std::optional<CellKind> kind_of(std::string_view key) {
   return decoded ? std::optional(decoded->cell.kind()) : std::nullopt;
 }
 
-std::expected<CellValue, std::string> cell_of(CellKind kind, std::string_view stored,
+Expected<CellValue> cell_of(CellKind kind, std::string_view stored,
                                               const OriginTable& origins) {
-  return stored.empty() ? std::expected<CellValue, std::string>(empty_cell(kind))
+  return stored.empty() ? Expected<CellValue>(empty_cell(kind))
                         : decode_stored(kind, stored, origins);
 }
 
@@ -36,7 +37,7 @@ std::uint64_t number_of(std::uint64_t salt, std::string_view key, std::string_vi
   scratch = key;
   const auto kind = key < meta_prefix ? kind_of(key) : std::nullopt;
   if (const auto value = kind ? cell_of(*kind, stored, origins)
-                              : std::expected<CellValue, std::string>(std::unexpected(""))) {
+                              : Expected<CellValue>(errors::invalid(""))) {
     if (const auto* totals = std::get_if<OriginTotals>(&*value)) {
       for (const TotalPart& part : totals->parts()) {
         put_origin(scratch, part.origin);
@@ -226,7 +227,7 @@ StoreResult<void> StateComparison::compare(std::string_view key, std::string_vie
                                            std::string_view other) {
   const auto kind = kind_of(key);
   const auto theirs = kind ? cell_of(*kind, other, theirs_.origins)
-                           : std::expected<CellValue, std::string>(std::unexpected("key"));
+                           : Expected<CellValue>(errors::invalid("key"));
   if (!theirs && !other.empty()) {
     return undecodable_peer_row();
   }

@@ -60,7 +60,7 @@ StoreResult<CellValue> Loader::decode(const ObjectKey& object, CellKind kind,
   if (!value) {
     StoreError damaged{StoreError::Code::corruption, "a stored cell of key \"" +
                                                          std::string(object.key) +
-                                                         "\" does not decode (" + value.error() +
+                                                         "\" does not decode (" + value.error().message +
                                                          "); the disk is likely corrupt"};
     store_.known_damage().note(encode_object_prefix(only_group, object), damaged.message);
     return std::unexpected(std::move(damaged));

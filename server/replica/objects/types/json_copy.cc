@@ -62,10 +62,10 @@ void write_document_part(Object& object, const json::Value& value, const json::P
 
 }  // namespace
 
-std::expected<void, std::string> restore_document(Object& object, std::string_view text) {
+Expected<void> restore_document(Object& object, std::string_view text) {
   Transaction& tx = object.transaction();
   std::vector<json::Part> parts;
-  std::optional<std::string> problem;
+  std::optional<BasicError> problem;
   const auto split = [&, key_bytes = object.key().key.size()] {
     parts = json::split_document(text, key_bytes);
     for (auto part = parts.begin(); part != parts.end() && !problem; ++part) {
@@ -108,7 +108,7 @@ std::uint64_t copied_parts(const Object& object, const json::PartPlace& place) {
              : 0;
 }
 
-std::expected<void, std::string> restore_document_part(Object& object, std::string_view text,
+Expected<void> restore_document_part(Object& object, std::string_view text,
                                                        const json::PartPlace& place) {
   const auto value = TRY(json::parse(text));
   const auto write = [&] { write_document_part(object, value, place); };

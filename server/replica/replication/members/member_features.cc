@@ -48,12 +48,12 @@ std::optional<FeatureRules> MemberFeatures::take_new_rules() {
   return rules;
 }
 
-std::expected<void, std::string> MemberFeatures::check_format_4() const {
+Expected<void> MemberFeatures::check_format_4() const {
   const auto member = member_below(wire::key_row_feature);
   if (!member || group_.disk_format().key_rows() == wire::KeyRows::required) {
     return {};
   }
-  return std::unexpected("every member must know disk format 4, and " + member->name +
+  return errors::conflict("every member must know disk format 4, and " + member->name +
                          (levels_.contains(member->node) ? " has not said so: upgrade it"
                                                          : " has not met this node: start it") +
                          ", or run `kvctl forget " + member->name + "`");

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -10,6 +9,7 @@
 #include "server/replica/replication/link.h"
 #include "server/replica/replication/members/members.h"
 #include "server/replica/state_machine/group.h"
+#include "common/error.h"
 
 namespace starling::replica {
 
@@ -27,7 +27,7 @@ class MemberFeatures {
   // The rules for the present members. nullopt if they are as in the last call.
   [[nodiscard]] std::optional<FeatureRules> take_new_rules();
   // Fails if a member may not know disk format 4. The error is a text for people.
-  [[nodiscard]] std::expected<void, std::string> check_format_4() const;
+  [[nodiscard]] Expected<void> check_format_4() const;
   // True if `levels` has changed since the last call, and must be stored.
   [[nodiscard]] bool take_changed();
   [[nodiscard]] const FeatureLevels& levels() const { return levels_; }

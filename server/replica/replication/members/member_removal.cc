@@ -21,7 +21,7 @@ MemberRemoval::MemberRemoval(const Group& group, const OwnStatus& own, LinkTable
       connections_(connections),
       sealer_(sealer) {}
 
-std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::string>& names,
+Expected<void> MemberRemoval::forget(const std::vector<std::string>& names,
                                                        bool force) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
@@ -30,8 +30,7 @@ std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::st
   }
   for (const wire::Member& member : away) {
     if (is_voter(member.node)) {
-      return std::unexpected(
-          member.name +
+      return errors::conflict(member.name +
           " is a voter of strong keys; name other voters first with `kvctl strong voters`");
     }
   }
@@ -41,8 +40,7 @@ std::expected<void, std::string> MemberRemoval::forget(const std::vector<std::st
   }
   for (const wire::Member& member : away) {
     if (const std::string sign = sign_of_life(member.node); !sign.empty() && !force) {
-      return std::unexpected(
-          member.name + " may still serve clients: " + sign +
+      return errors::conflict(member.name + " may still serve clients: " + sign +
           "; repair the network or stop that node first, or expel it for good with --force");
     }
   }
@@ -80,7 +78,7 @@ void MemberRemoval::forget_long_away(Now now) {
   }
 }
 
-std::expected<void, std::string> MemberRemoval::check_split_halves(
+Expected<void> MemberRemoval::check_split_halves(
     const std::vector<wire::Member>& away) const {
   const SplitPlan* const plan = group_.shard().plan();
   if (plan == nullptr || mutant("last_of_half_forgotten")) {
@@ -91,7 +89,7 @@ std::expected<void, std::string> MemberRemoval::check_split_halves(
   };
   for (const ShardHalf* half : {&plan->stays, &plan->moves}) {
     if (std::ranges::all_of(half->members, is_gone)) {
-      return std::unexpected("the split would have no member for shard " + half->claim.name +
+      return errors::conflict("the split would have no member for shard " + half->claim.name +
                              "; join a new node first, and run `kvctl shard assign " +
                              half->claim.name + "` there");
     }
@@ -123,7 +121,7 @@ bool MemberRemoval::is_voter(std::uint64_t node) const {
 // (R8.1).
 // A missing member does not count if a connected member has its name: it came back with an empty
 // disk.
-std::expected<void, std::string> MemberRemoval::check_majority() const {
+Expected<void> MemberRemoval::check_majority() const {
   std::set<std::string_view> seen;
   std::vector<std::string_view> missed;
   for (const wire::Member& member : members_.all()) {
@@ -136,14 +134,13 @@ std::expected<void, std::string> MemberRemoval::check_majority() const {
   if (missed.size() < seen.size()) {
     return {};
   }
-  return std::unexpected(
-      "this node sees only " + std::to_string(seen.size()) + " of " +
+  return errors::conflict("this node sees only " + std::to_string(seen.size()) + " of " +
       std::to_string(seen.size() + missed.size()) +
       " members: if it is partitioned, it would forget what others still have; run it on a node "
       "that sees more of them, or with --force if they are gone for good");
 }
 
-std::expected<std::vector<wire::Member>, std::string> MemberRemoval::unreachable_named(
+Expected<std::vector<wire::Member>> MemberRemoval::unreachable_named(
     std::string_view name) const {
   std::vector<wire::Member> away;
   bool replaced = false;  // by a connected member with the same name
@@ -159,12 +156,11 @@ std::expected<std::vector<wire::Member>, std::string> MemberRemoval::unreachable
     }
   }
   if (away.empty()) {
-    return std::unexpected(
-        "no member called \"" + std::string(name) +
+    return errors::unknown("no member called \"" + std::string(name) +
         "\" is unreachable; `kvctl status` lists them, and a connected member cannot be forgotten");
   }
   if (away.size() > 1 && !replaced) {
-    return std::unexpected("several members called \"" + std::string(name) +
+    return errors::conflict("several members called \"" + std::string(name) +
                            "\" are unreachable; one may have taken the place of another: give its "
                            "node id, as in `kvctl status -o json`");
   }

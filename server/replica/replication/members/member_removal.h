@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +13,7 @@
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/replication/seals/sealer.h"
 #include "server/replica/state_machine/group.h"
+#include "common/error.h"
 
 namespace starling::replica {
 
@@ -30,11 +30,11 @@ class MemberRemoval {
   // health no longer reports them. A forgotten node that returns is refused.
   // A node that does not reach a majority of the members needs `force`. After an error, which is a
   // text for people, no member is forgotten.
-  [[nodiscard]] std::expected<void, std::string> forget(const std::vector<std::string>& names,
+  [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names,
                                                         bool force);
   void forget_long_away(Now now);
   // Fails if a half of a planned split has no members besides `away`.
-  [[nodiscard]] std::expected<void, std::string> check_split_halves(
+  [[nodiscard]] Expected<void> check_split_halves(
       const std::vector<wire::Member>& away) const;
   // The reason to think that a member without a link to this node still runs; empty if there is
   // none.
@@ -42,9 +42,9 @@ class MemberRemoval {
   [[nodiscard]] bool is_voter(std::uint64_t node) const;
 
  private:
-  [[nodiscard]] std::expected<void, std::string> check_majority() const;
+  [[nodiscard]] Expected<void> check_majority() const;
   // The unreachable members with this name or node id.
-  [[nodiscard]] std::expected<std::vector<wire::Member>, std::string> unreachable_named(
+  [[nodiscard]] Expected<std::vector<wire::Member>> unreachable_named(
       std::string_view name) const;
   // The link of a peer that reports a connection to `node`; null if there is none.
   [[nodiscard]] const Link* link_connected_to(std::uint64_t node) const;

@@ -97,7 +97,7 @@ bool Membership::has_member_among(const NodeIds& nodes) const {
   });
 }
 
-std::expected<std::uint64_t, std::string> Membership::ready_member_named(
+Expected<std::uint64_t> Membership::ready_member_named(
     const std::string& name) const {
   NodeIds found;
   for (const wire::Member& member : members_.all()) {
@@ -107,7 +107,7 @@ std::expected<std::uint64_t, std::string> Membership::ready_member_named(
     }
   }
   if (found.size() != 1) {
-    return std::unexpected((found.empty() ? "no connected and ready member is called \""
+    return errors::conflict((found.empty() ? "no connected and ready member is called \""
                                           : "several members are called \"") +
                            name + "\"; `kvctl status` lists them");
   }

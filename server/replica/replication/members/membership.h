@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <string>
 #include <vector>
 
@@ -11,6 +10,7 @@
 #include "server/replica/replication/members/members.h"
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/state_machine/group.h"
+#include "common/error.h"
 
 namespace starling::replica {
 
@@ -33,7 +33,7 @@ class Membership {
   // Removes the members of the other half of a split.
   void drop_departed();
   [[nodiscard]] bool has_member_among(const NodeIds& nodes) const;
-  [[nodiscard]] std::expected<std::uint64_t, std::string> ready_member_named(
+  [[nodiscard]] Expected<std::uint64_t> ready_member_named(
       const std::string& name) const;
   // True at exactly one of the connected members. That member does the work that is needed only
   // once.

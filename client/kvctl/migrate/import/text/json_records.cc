@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/json.h"
+#include "common/error.h"
 
 namespace starling::cli {
 namespace {
@@ -114,7 +115,7 @@ class FieldCollector : public PlainJson::json_sax_t {
   std::vector<std::unordered_set<std::string>> names_;  // of the objects that are open
 };
 
-std::expected<ImportLine, std::string> member(const std::string& key, FieldCollector& value,
+Expected<ImportLine> member(const std::string& key, FieldCollector& value,
                                               std::uint8_t db) {
   Command fill{.code = CommandCode::set, .db = db, .key = key, .args = {}};
   if (value.kind != 's') {
@@ -221,19 +222,18 @@ bool JsonRecords::next_value(Record& record, bool has_shape) {
   is_first_ = false;
   if (!problem.empty()) {
     record.line = lines_;
-    record.content = std::unexpected(std::move(problem));
+    record.content = errors::invalid(std::move(problem));
     return true;
   }
   record.line = lines_;
   record.text.clear();
   if (peek() < 0) {
-    record.content = std::unexpected(outer_ == Outer::array ? "the file ends within the array"
+    record.content = errors::invalid(outer_ == Outer::array ? "the file ends within the array"
                                                             : "the file ends within the object");
     return true;
   }
   if (outer_ == Outer::none && !has_shape) {
-    record.content = std::unexpected(
-        "another value follows the object whose names are the keys; if each object is a record, "
+    record.content = errors::invalid("another value follows the object whose names are the keys; if each object is a record, "
         "name the field of its key with --key");
     return true;
   }
@@ -243,7 +243,7 @@ bool JsonRecords::next_value(Record& record, bool has_shape) {
     skip_blanks();
     if (peek() != ':') {
       record.text = name_;
-      record.content = std::unexpected("a name and a colon were expected here");
+      record.content = errors::invalid("a name and a colon were expected here");
       return true;
     }
     ++at_;
@@ -274,20 +274,20 @@ bool JsonRecords::next(Record& record, RecordShape* shape, std::uint8_t db) {
   FieldCollector value;
   const bool is_valid = PlainJson::sax_parse(record.text, &value);
   if (!is_valid) {
-    record.content = std::unexpected(value.error);
+    record.content = errors::invalid(value.error);
   } else if (shape == nullptr) {
     const PlainJson name = PlainJson::parse(name_, nullptr, false);
     record.text = name_ + ":" + record.text;
     if (!name.is_string()) {
-      record.content = std::unexpected(std::string("the name of a member must be a string"));
+      record.content = errors::invalid(std::string("the name of a member must be a string"));
     } else if (const auto key = name.get<std::string>();
                !names_.insert(std::hash<std::string>()(key)).second) {
-      record.content = std::unexpected(twice_in_object(key));
+      record.content = errors::invalid(twice_in_object(key));
     } else {
       record.content = member(key, value, db);
     }
   } else if (value.kind != '{') {
-    record.content = std::unexpected("a record must be an object, such as {\"id\":7}");
+    record.content = errors::invalid("a record must be an object, such as {\"id\":7}");
   } else {
     record.content = shape->line(value.fields);
   }

@@ -182,7 +182,7 @@ class Import {
       send();
       stop({.exit = exit_failed,
             .code = "bad_line",
-            .what = fmt::format("import: line {}: {}", record.line, parsed.error()),
+            .what = fmt::format("import: line {}: {}", record.line, parsed.error().message),
             .where = fmt::format("{}:{}", options_.path, record.line),
             .cause = options_.likely,
             .advice = fmt::format("fix the line; {}", before)});

@@ -17,7 +17,7 @@ namespace {
 
 using Document = nlohmann::json;
 template <typename T>
-using ParsedAs = std::expected<T, std::string>;
+using ParsedAs = Expected<T>;
 
 ParsedAs<std::string> bytes(const Document& value, std::string_view what) {
   if (value.is_string()) {
@@ -27,9 +27,9 @@ ParsedAs<std::string> bytes(const Document& value, std::string_view what) {
     if (auto decoded = from_base64(value["b64"].get_ref<const std::string&>())) {
       return *decoded;
     }
-    return std::unexpected(fmt::format("{}: \"b64\" is not base64", what));
+    return errors::invalid(fmt::format("{}: \"b64\" is not base64", what));
   }
-  return std::unexpected(fmt::format("{} must be a string or {{\"b64\":\"...\"}}", what));
+  return errors::invalid(fmt::format("{} must be a string or {{\"b64\":\"...\"}}", what));
 }
 
 // Returns a JSON string as it is, and a JSON integer as text.
@@ -56,12 +56,12 @@ ParsedAs<std::int64_t> integer(const Document& value) {
       return number;
     }
   }
-  return std::unexpected("the value of a counter must be a 64-bit integer");
+  return errors::invalid("the value of a counter must be a 64-bit integer");
 }
 
 ParsedAs<std::vector<std::string>> list(const Document& value, std::string_view what) {
   if (!value.is_array()) {
-    return std::unexpected(fmt::format("the value of a {} must be an array", what));
+    return errors::invalid(fmt::format("the value of a {} must be an array", what));
   }
   std::vector<std::string> items;
   items.reserve(value.size());
@@ -90,11 +90,11 @@ ParsedAs<std::vector<std::string>> fields(const Document& value) {
     return items;
   }
   if (!value.is_array()) {
-    return std::unexpected("the value of a hash must be an object or an array of [field, value]");
+    return errors::invalid("the value of a hash must be an object or an array of [field, value]");
   }
   for (const Document& pair : value) {
     if (!pair.is_array() || pair.size() != 2) {
-      return std::unexpected("a field of a hash must be [field, value]");
+      return errors::invalid("a field of a hash must be [field, value]");
     }
     auto added = add(bytes(pair[0], "a field"));
     if (added) {
@@ -111,16 +111,16 @@ ParsedAs<std::vector<std::string>> fields(const Document& value) {
 // number that JSON does not have.
 ParsedAs<std::vector<std::string>> members(const Document& value) {
   if (!value.is_array()) {
-    return std::unexpected("the value of a zset must be an array of [member, score]");
+    return errors::invalid("the value of a zset must be an array of [member, score]");
   }
   std::vector<std::string> items;
   for (const Document& pair : value) {
     if (!pair.is_array() || pair.size() != 2) {
-      return std::unexpected("a member of a zset must be [member, score]");
+      return errors::invalid("a member of a zset must be [member, score]");
     }
     auto member = TRY(bytes(pair[0], "a member"));
     if (!pair[1].is_number() && !pair[1].is_string()) {
-      return std::unexpected("a score must be a number, or a number as text");
+      return errors::invalid("a score must be a number, or a number as text");
     }
     items.push_back(std::move(member));
     items.push_back(pair[1].is_string() ? pair[1].get<std::string>() : pair[1].dump());
@@ -131,12 +131,12 @@ ParsedAs<std::vector<std::string>> members(const Document& value) {
 // [[ID, [field, value, …]], …] -> one command for each entry.
 ParsedAs<ImportLine> entries(const Document& value, const Command& base) {
   if (!value.is_array()) {
-    return std::unexpected("the value of a stream must be an array of [ID, [field, value, ...]]");
+    return errors::invalid("the value of a stream must be an array of [ID, [field, value, ...]]");
   }
   ImportLine line;
   for (const Document& entry : value) {
     if (!entry.is_array() || entry.size() != 2 || !entry[0].is_string() || !entry[1].is_array()) {
-      return std::unexpected("an entry of a stream must be [ID, [field, value, ...]]");
+      return errors::invalid("an entry of a stream must be [ID, [field, value, ...]]");
     }
     auto words = TRY(list(entry[1], "stream"));
     words.insert(words.begin(), entry[0].get<std::string>());
@@ -238,7 +238,7 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
   }
   if (type == "flag" || type == "dwflag") {
     if (!value.is_boolean()) {
-      return std::unexpected("the value of a flag must be true or false");
+      return errors::invalid("the value of a flag must be true or false");
     }
     const auto [on, off] =
         type == "flag" ? std::pair(CommandCode::flag_enable, CommandCode::flag_disable)
@@ -257,7 +257,7 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
     }
     return with_args(CommandCode::mv_set, std::move(values));
   }
-  return std::unexpected(fmt::format(
+  return errors::invalid(fmt::format(
       "there is no type '{}'; there are string, counter, set, hash, zset, list, stream, flag, "
       "mvreg, rwset, dwflag and json",
       type));
@@ -267,12 +267,12 @@ ParsedAs<ImportLine> commands_for(std::string_view type, const Document& value,
 ParsedAs<void> add_field_times(const Document& times, ImportLine& line) {
   const auto words = fields(times);
   if (!words || line.commands.empty() || line.commands.front().code != CommandCode::hash_set) {
-    return std::unexpected("\"field_ttl_ms\" must belong to a hash and look like its value");
+    return errors::invalid("\"field_ttl_ms\" must belong to a hash and look like its value");
   }
   for (std::size_t i = 0; i < words->size(); i += 2) {
     const std::string& ms = (*words)[i + 1];
     if (ms.empty() || ms.size() > 15 || ms.find_first_not_of("0123456789") != std::string::npos) {
-      return std::unexpected("\"field_ttl_ms\" must have numbers of milliseconds");
+      return errors::invalid("\"field_ttl_ms\" must have numbers of milliseconds");
     }
     const Command& filled = line.commands.front();
     line.commands.push_back({.code = CommandCode::redis,
@@ -315,26 +315,26 @@ bool has_repeated_name(std::string_view valid_text, const Document& document) {
 
 }  // namespace
 
-std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::uint8_t db) {
+Expected<ImportLine> parse_ndjson(std::string_view line, std::uint8_t db) {
   const Document document = Document::parse(line, nullptr, false);
   // The library takes a zero byte for the end of the text.
   if (document.is_object() && has_repeated_name(line.substr(0, line.find('\0')), document)) {
-    return std::unexpected(problem_of_json(line));
+    return errors::invalid(problem_of_json(line));
   }
   if (!document.is_object()) {
-    return std::unexpected(document.is_discarded()
+    return errors::invalid(document.is_discarded()
                                ? "this is not JSON (in UTF-8): " + problem_of_json(line)
                                : "this is not a JSON object");
   }
   for (const auto& [field, value] : document.items()) {
     if (field != "db" && field != "key" && field != "type" && field != "value" &&
         field != "ttl_ms" && field != "field_ttl_ms" && field != "last_id") {
-      return std::unexpected(fmt::format("unknown field \"{}\"", field));
+      return errors::invalid(fmt::format("unknown field \"{}\"", field));
     }
   }
   for (const char* field : {"key", "type", "value"}) {
     if (!document.contains(field)) {
-      return std::unexpected(fmt::format(
+      return errors::invalid(fmt::format(
           "\"{}\" is missing; for lines that are not from `kvctl export`, name the key with --key",
           field));
     }
@@ -343,14 +343,14 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   base.db = db;
   if (const auto db_field = document.find("db"); db_field != document.end()) {
     if (!db_field->is_number_unsigned() || db_field->get<std::uint64_t>() > 255) {
-      return std::unexpected("\"db\" must be a number from 0 to 255");
+      return errors::invalid("\"db\" must be a number from 0 to 255");
     }
     base.db = db_field->get<std::uint8_t>();
   }
   auto key = TRY(bytes(document["key"], "\"key\""));
   base.key = std::move(key);
   if (!document["type"].is_string()) {
-    return std::unexpected("\"type\" must be a string");
+    return errors::invalid("\"type\" must be a string");
   }
   const Command head = base;
   auto parsed = commands_for(document["type"].get_ref<const std::string&>(), document["value"],
@@ -360,7 +360,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
     constexpr std::uint64_t max =
         std::numeric_limits<std::int64_t>::max() / 2;  // 146 million years
     if (!ttl->is_number_unsigned() || *ttl == 0) {
-      return std::unexpected("\"ttl_ms\" must be a number of milliseconds above 0");
+      return errors::invalid("\"ttl_ms\" must be a number of milliseconds above 0");
     }
     parsed->ttl_ms = static_cast<std::int64_t>(std::min(ttl->get<std::uint64_t>(), max));
   }
@@ -369,7 +369,7 @@ std::expected<ImportLine, std::string> parse_ndjson(std::string_view line, std::
   }
   if (const auto last = document.find("last_id"); parsed && last != document.end()) {
     if (document["type"] != "stream" || !last->is_string() || !parsed->commands.empty()) {
-      return std::unexpected("\"last_id\" must be a string, in a line of a stream without entries");
+      return errors::invalid("\"last_id\" must be a string, in a line of a stream without entries");
     }
     parsed->commands = commands_for_last_id(head, last->get<std::string>());
     parsed->stream_end = Command{.code = CommandCode::stream_put, .db = head.db, .key = head.key};

@@ -2,13 +2,14 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <starling/command.h>
+
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -26,7 +27,7 @@ struct ImportLine {
 
 // A line looks like {"db":0,"key":"tags","type":"set","value":["a","b"],"ttl_ms":5000}. `db` is the
 // database of a line without "db". The error describes the problem, without the line number.
-[[nodiscard]] std::expected<ImportLine, std::string> parse_ndjson(std::string_view line,
+[[nodiscard]] Expected<ImportLine> parse_ndjson(std::string_view line,
                                                                   std::uint8_t db);
 
 }  // namespace starling::cli

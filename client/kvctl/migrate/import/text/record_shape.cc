@@ -52,7 +52,7 @@ std::string RecordShape::problem_with(const std::optional<std::vector<std::strin
   return {};
 }
 
-std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
+Expected<ImportLine> RecordShape::line(const Fields& fields) {
   const auto find = [&](const std::string& name) {
     return std::ranges::find(fields, name, &std::pair<std::string, std::string>::first);
   };
@@ -60,7 +60,7 @@ std::expected<ImportLine, std::string> RecordShape::line(const Fields& fields) {
   for (const Part& part : key_) {
     const auto found = part.is_field ? find(part.text) : fields.end();
     if (part.is_field && (found == fields.end() || found->second.empty())) {
-      return std::unexpected(fmt::format("\"{}\", which names the key, is missing", part.text));
+      return errors::invalid(fmt::format("\"{}\", which names the key, is missing", part.text));
     }
     fill.key += part.is_field ? found->second : part.text;
   }

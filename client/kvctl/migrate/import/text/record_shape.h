@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <optional>
 #include <string>
 #include <unordered_map>
@@ -10,6 +9,7 @@
 #include <vector>
 
 #include "client/kvctl/migrate/import/text/ndjson.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -24,7 +24,7 @@ class RecordShape {
   RecordShape(std::string key, std::string value, std::uint8_t db);
 
   // The error is a sentence without the line.
-  [[nodiscard]] std::expected<ImportLine, std::string> line(const Fields& fields);
+  [[nodiscard]] Expected<ImportLine> line(const Fields& fields);
   // An error sentence if the records do not have the fields that are needed. nullopt: their names
   // are not known.
   [[nodiscard]] std::string problem_with(

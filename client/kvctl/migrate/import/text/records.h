@@ -2,18 +2,18 @@
 #pragma once
 
 #include <cstdint>
-#include <expected>
 #include <functional>
 #include <string>
 
 #include "client/kvctl/migrate/import/text/ndjson.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
 struct Record {
   std::uint64_t line = 0;  // on which the record begins
   std::string text;        // the bytes of the record, which decide whether it was loaded before
-  std::expected<ImportLine, std::string> content;
+  Expected<ImportLine> content;
 };
 
 // Fills the next record. False at the end.

@@ -142,13 +142,13 @@ std::expected<std::optional<TableRecords::Row>, TableRecords::Problem> TableReco
     }
     row.text.resize(text.size());
     if (auto done = split(row); !done) {
-      return std::unexpected(Problem{row.line, done.error()});
+      return std::unexpected(Problem{row.line, done.error().message});
     }
     return row;
   }
 }
 
-std::expected<void, std::string> TableRecords::split(Row& row) const {
+Expected<void> TableRecords::split(Row& row) const {
   std::string_view rest = row.text;
   while (true) {
     std::optional<std::string> cell;
@@ -158,7 +158,7 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
       cell.emplace();
       while (!rest.starts_with('"') || rest.starts_with("\"\"")) {
         if (rest.empty()) {
-          return std::unexpected("a quote is opened and never closed");
+          return errors::invalid("a quote is opened and never closed");
         }
         *cell += rest.front();
         rest.remove_prefix(rest.front() == '"' ? 2 : 1);
@@ -166,8 +166,7 @@ std::expected<void, std::string> TableRecords::split(Row& row) const {
       rest.remove_prefix(1);
       rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
       if (!rest.empty() && rest.front() != separator_) {
-        return std::unexpected(
-            "text follows a closing quote; a quote within a cell is written "
+        return errors::invalid("text follows a closing quote; a quote within a cell is written "
             "twice");
       }
     } else {
@@ -244,7 +243,7 @@ std::vector<std::string> TableRecords::names_in(const Row& header) {
   return names;
 }
 
-std::expected<std::vector<std::string>, std::string> TableRecords::header(
+Expected<std::vector<std::string>> TableRecords::header(
     const RecordShape* shape) {
   const auto next_line = [&] {
     const std::string_view text = source_.peek(64u << 10);
@@ -272,17 +271,16 @@ std::expected<std::vector<std::string>, std::string> TableRecords::header(
   (void)try_header(next_line(), shape);
   const auto names = row();
   if (!names) {
-    return std::unexpected(with_line(names.error().line, names.error().what));
+    return errors::invalid(with_line(names.error().line, names.error().what));
   }
   if (!*names) {
-    return std::unexpected("the file is empty");
+    return errors::invalid("the file is empty");
   }
   is_padded_ = is_padded((*names)->text, separator_);
   names_ = names_in(**names);
   for (const std::string& name : names_) {
     if (!name.empty() && std::ranges::count(names_, name) > 1) {
-      return std::unexpected(
-          with_line((*names)->line, fmt::format("two columns have the name \"{}\"", name)));
+      return errors::invalid(with_line((*names)->line, fmt::format("two columns have the name \"{}\"", name)));
     }
   }
   return names_;
@@ -292,7 +290,7 @@ bool TableRecords::next(Record& record, RecordShape& shape) {
   auto row = this->row();
   if (!row) {
     record.line = row.error().line;
-    record.content = std::unexpected(row.error().what);
+    record.content = errors::invalid(row.error().what);
     return true;
   }
   if (!*row) {
@@ -307,7 +305,7 @@ bool TableRecords::next(Record& record, RecordShape& shape) {
       continue;
     }
     if (i >= names_.size() || names_[i].empty()) {
-      record.content = std::unexpected(fmt::format(
+      record.content = errors::invalid(fmt::format(
           "cell {} has no name in the first row; a cell with the separator in it needs quotes",
           i + 1));
       return true;

@@ -11,6 +11,7 @@
 #include "client/kvctl/migrate/import/text/record_shape.h"
 #include "client/kvctl/migrate/import/text/records.h"
 #include "client/kvctl/os/byte_source.h"
+#include "common/error.h"
 
 namespace starling::cli {
 
@@ -24,7 +25,7 @@ class TableRecords {
   explicit TableRecords(ByteSource& source) : source_(source) {}
 
   // The names of the columns. `shape` may be null. The error is a sentence with the line.
-  [[nodiscard]] std::expected<std::vector<std::string>, std::string> header(
+  [[nodiscard]] Expected<std::vector<std::string>> header(
       const RecordShape* shape);
   // The last line of the title that `header` has skipped; 0 without one.
   [[nodiscard]] std::uint64_t title_lines() const { return title_lines_; }
@@ -43,7 +44,7 @@ class TableRecords {
   };
   // nullopt at the end.
   std::expected<std::optional<Row>, Problem> row();
-  [[nodiscard]] std::expected<void, std::string> split(Row& row) const;
+  [[nodiscard]] Expected<void> split(Row& row) const;
   // Chooses the separator, unless the file has declared it, and returns the names that it gives.
   std::vector<std::string> try_header(std::string_view line, const RecordShape* shape);
   [[nodiscard]] std::size_t lines_above_header(const RecordShape* shape);
