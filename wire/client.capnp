@@ -176,6 +176,7 @@ struct Error {
   code @0 :UInt16;
   message @1 :Text;  # for people
   reason @2 :UInt16; # an ErrorReason, or 0. Nodes before 0.3.0 always send 0
+  slot @3 :UInt16 = 65535;  # with the reason `moved`: the slot of the key. Nodes before 0.4.0 send none
 }
 
 struct ErrorReason {

@@ -1,3 +1,4 @@
+#include "wire/shard/slots.h"
 #include "wire/capnp_message.h"
 #include "wire/client.capnp.h"
 #include "wire/plain_text.h"
@@ -103,6 +104,9 @@ struct ResultWriter {
     auto to = out.initError();
     to.setCode(static_cast<std::uint16_t>(error.code));
     to.setReason(static_cast<std::uint16_t>(error.reason));
+    if (error.slot) {
+      to.setSlot(*error.slot);
+    }
     to.setMessage(as_text(make_plain_text(error.message, max_sentence_size)));
   }
 };
@@ -324,7 +328,8 @@ class ClientDecoder {
   Error error(schema::Error::Reader in) {
     // Later versions may have more codes; the sentence says what they mean.
     return {static_cast<ErrorCode>(in.getCode()), checker_.text(in.getMessage(), max_sentence_size),
-            static_cast<ErrorReason>(in.getReason())};
+            static_cast<ErrorReason>(in.getReason()),
+            in.getSlot() <= shard::last_slot ? std::optional(in.getSlot()) : std::nullopt};
   }
 
   Checker& checker_;

@@ -534,6 +534,7 @@ struct Error {
   ErrorCode code = ErrorCode::bad_request;
   std::string message;
   ErrorReason reason = ErrorReason::none;
+  std::optional<std::uint16_t> slot = std::nullopt;  // with `moved`: that of the key
   friend bool operator==(const Error&, const Error&) = default;
 };
 

@@ -1,7 +1,10 @@
 #include "client/src/convert.h"
 
+#include <charconv>
 #include <tuple>
 #include <utility>
+
+#include "wire/shard/slots.h"
 
 namespace starling {
 namespace {
@@ -107,7 +110,19 @@ struct ToValue {
   Value operator()(wire::Error&) const { return std::monostate{}; }
 };
 
-// Nodes before 0.3.0 send no reason. This is the only code that matches their error messages.
+// Only the next two functions read error messages, because older nodes lack the fields.
+
+// Nodes of 0.3.0 send no slot.
+std::optional<std::uint16_t> slot_of_old_node(std::string_view message) {
+  constexpr std::string_view prefix = "slot ";
+  shard::Slot slot = shard::last_slot + 1;
+  if (message.starts_with(prefix)) {
+    std::from_chars(message.data() + prefix.size(), message.data() + message.size(), slot);
+  }
+  return slot <= shard::last_slot ? std::optional(slot) : std::nullopt;
+}
+
+// Nodes before 0.3.0 send no reason.
 ErrorReason reason_of_old_node(const Error& error) {
   using enum ErrorCode;
   using enum ErrorReason;
@@ -152,6 +167,13 @@ Reply from_wire(wire::Response response) {
     reply.values.push_back(std::visit(ToValue{}, result));
   }
   return reply;
+}
+
+std::optional<std::uint16_t> moved_slot(const wire::Error& error) {
+  if (error.reason != wire::ErrorReason::moved) {
+    return std::nullopt;
+  }
+  return error.slot ? error.slot : slot_of_old_node(error.message);
 }
 
 Error from_wire(wire::Error error) {

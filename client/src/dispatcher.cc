@@ -376,7 +376,7 @@ void Dispatcher::redirect(const TargetPtr& from, Call call, Error error) {
       handler(std::move(result));
     };
   }
-  const auto slot = moved_slot(error.message);
+  const auto slot = call.moved_slot;
   const bool is_first = call.redirections++ == 0;
   if (error.reason == ErrorReason::foreign_token && is_first) {
     from->router->accept(std::move(call));  // now with the token of the shard that has answered

@@ -274,6 +274,7 @@ void Engine::answered(wire::Response response) {
       if (wanted && later) {
         refused(call, from_wire(std::move(*error)));
       } else if (wanted) {
+        call->second.moved_slot = moved_slot(*error);
         rejected(call, from_wire(std::move(*error)), response.repeated);
       }
       return;

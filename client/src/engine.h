@@ -94,6 +94,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::optional<std::uint64_t> home;  // the node that may have applied the write
     std::optional<Error> refusal;       // the latest one of a node that asked for a retry
     std::optional<shard::Slot> slot;    // of its keys, if a node has named it
+    std::optional<shard::Slot> moved_slot;  // that the latest redirection has named
     unsigned redirections = 0;
     bool is_internal = false;   // the library asks this very shard
     std::stop_token stop;       // after a stop request the call is not sent any more

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <iterator>
 #include <tuple>
 #include <utility>
@@ -69,15 +68,6 @@ Result<std::optional<shard::Slot>> slot_of(std::span<const wire::Command> comman
     }
   }
   return found;
-}
-
-std::optional<shard::Slot> moved_slot(std::string_view message) {
-  constexpr std::string_view prefix = "slot ";
-  shard::Slot slot = resp::slot_count_of_cluster;
-  if (message.starts_with(prefix)) {
-    std::from_chars(message.data() + prefix.size(), message.data() + message.size(), slot);
-  }
-  return slot <= shard::last_slot ? std::optional(slot) : std::nullopt;
 }
 
 Error cross_slot_error(shard::Slot one, shard::Slot other) {

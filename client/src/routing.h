@@ -20,8 +20,6 @@ namespace starling {
 
 // The slot of the first key of each command; nullopt if none has a key. Fails if they differ.
 [[nodiscard]] Result<std::optional<shard::Slot>> slot_of(std::span<const wire::Command> commands);
-// The slot that the message of a `moved` error names.
-[[nodiscard]] std::optional<shard::Slot> moved_slot(std::string_view message);
 [[nodiscard]] Error cross_slot_error(shard::Slot one, shard::Slot other);
 [[nodiscard]] Error unowned_slot_error(shard::Slot slot);
 

@@ -265,6 +265,14 @@ TEST_CASE("texts for people are made plain before they are sent") {
   CHECK(std::get<Error>(std::get<Response>(*back).results[0]).message == "key ??");
 }
 
+TEST_CASE("a redirection has its slot in a field, and other errors have none") {
+  Response response;
+  response.results = {Error{ErrorCode::refused, "elsewhere", ErrorReason::moved, 0},
+                      Error{ErrorCode::refused, "elsewhere", ErrorReason::moved, 16383},
+                      Error{ErrorCode::refused, "slot 7"}};
+  CHECK(over_the_wire(ClientMessage{response}) == ClientMessage{response});
+}
+
 TEST_CASE("plain text is UTF-8 without control characters") {
   for (const std::string_view good : {"", "node-1", "köln", "日本", "𝄞", "a b~"}) {
     CHECK(is_plain_text(good));

@@ -31,10 +31,11 @@ wire::Error ServedSlots::refusal(const ObjectKey& key) const {
     return {wire::ErrorCode::not_ready, "this node serves no slots yet; see `kvctl status`",
             wire::ErrorReason::no_slots};
   }
+  const std::uint16_t slot = resp::key_slot(key.key.view());
   return {wire::ErrorCode::refused,
-          "slot " + std::to_string(resp::key_slot(key.key.view())) + " of the key " +
+          "slot " + std::to_string(slot) + " of the key " +
               key_for_people(key) + " belongs to another shard; nothing was written",
-          wire::ErrorReason::moved};
+          wire::ErrorReason::moved, slot};
 }
 
 bool KeyGuard::serves(const ObjectKey& key) const {
