@@ -4,6 +4,7 @@ starling_executable(kvbench
     kvbench/main.cc
     kvbench/all.cc
     kvbench/application_workloads.cc
+    kvbench/beyond_memory.cc
     kvbench/cluster.cc
     kvbench/cold.cc
     kvbench/converge.cc
@@ -28,6 +29,7 @@ starling_executable(kvbench
     kvbench/start.cc
     kvbench/strong.cc
     kvbench/subcommands.cc
+    kvbench/sustained_load.cc
     kvbench/threads.cc
     kvbench/train.cc
     kvbench/workloads.cc

@@ -199,13 +199,13 @@ PartRun run_part(const Part& part, const Context& context, const AllOptions& opt
       name + " " + (options.is_trial ? part.trial_arguments : part.arguments);
   app.parse(command);
   const auto attempt = [&] {
-    say_progress("kvbench " + command);
+    print_progress("kvbench " + command);
     const LoadMeter meter;
     return PartRun{subcommand.run(context), meter.foreign_percent()};
   };
   PartRun run = attempt();
   if (run.busy_percent > options.max_busy_percent) {
-    say_progress(fmt::format("other programs used {:.0f} % of the processors, so `{}` runs again",
+    print_progress(fmt::format("other programs used {:.0f} % of the processors, so `{}` runs again",
                              run.busy_percent, name));
     run = attempt();
   }

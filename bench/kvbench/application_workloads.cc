@@ -29,6 +29,8 @@ constexpr std::string_view profile = "HSET user:%k name %v visits %g city Lisbon
 constexpr std::string_view player = "ZADD board %r player:%k";
 constexpr std::array recipes{
     Recipe{"SET-EX", "SET page:%k %v EX 3600"},
+    Recipe{"SET-GET", "SET page:%k %v EX 3600;GET page:%r;GET page:%r;GET page:%r;GET page:%r",
+           "SET page:%k %v EX 3600"},
     Recipe{"INCR-EXPIRE", "INCR limit:%k;EXPIRE limit:%k 3600"},
     Recipe{"HSET-EXPIRE", "HSET session:%k cart %v;EXPIRE session:%k 3600"},
     Recipe{"HSET-small", profile},
@@ -39,6 +41,7 @@ constexpr std::array recipes{
     Recipe{"LPUSH-full", "LPUSH timeline:%k post:%n;LTRIM timeline:%k 0 9",
            "LPUSH timeline:%k post:%r post:%r post:%r post:%r post:%r post:%r post:%r post:%r "
            "post:%r post:%r"},
+    Recipe{"LPUSH-RPOP", "LPUSH jobs %v;RPOP jobs"},
     Recipe{"ZADD-window", "ZADD window:%g %n %n;ZREMRANGEBYSCORE window:%g 0 %o;ZCARD window:%g"},
     Recipe{"ZRANGE-small", "ZREVRANGE board:%g 0 9",
            "ZADD board:%g %k player:%k;ZREMRANGEBYRANK board:%g 0 -51"},
@@ -48,6 +51,7 @@ constexpr std::array recipes{
     Recipe{"SRANDMEMBER", "SRANDMEMBER pool", "SADD pool element:%k"},
     Recipe{"PFADD", "PFADD visitors user:%n"},
     Recipe{"PFCOUNT", "PFCOUNT visitors", "PFADD visitors user:%k"},
+    Recipe{"XADD-capped", "XADD events MAXLEN ~ 100000 * text %v"},
     Recipe{"XRANGE", "XRANGE events 1-%k + COUNT 10", "XADD events 1-* text %v"},
     Recipe{"XREVRANGE", "XREVRANGE events + - COUNT 10", "XADD events * text %v"},
     Recipe{"RANDOMKEY", "RANDOMKEY", "SET page:%k %v"},

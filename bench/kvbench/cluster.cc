@@ -29,17 +29,23 @@ void change_links_of(const Server& server, CommandCode code) {
 
 }  // namespace
 
-Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind) {
+Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind)
+    : Cluster(context, nodes,
+              kind == ServerKind::kvd ? context.kvd("kvd", {}) : context.redis({})) {}
+
+Cluster::Cluster(const Context& context, unsigned nodes, const ServerOptions& program) {
   for (unsigned i = 0; i < nodes; ++i) {
-    const std::optional<int> core = i == 0 ? context.cores.server : context.cores.load;
-    ServerOptions options = context.redis(core);
-    if (kind == ServerKind::kvd) {
-      options = context.kvd(name_of(i), core, i == 0 ? std::string() : first().peer_address());
+    ServerOptions options = program;
+    options.core = i == 0 ? context.cores.server : context.cores.load;
+    if (program.kind == ServerKind::kvd) {
+      options.name = name_of(i);
+      options.join = i == 0 ? std::string() : first().peer_address();
       options.flags.emplace_back("--allow-faults");
-    } else if (i == 0) {
-      options.flags = {"--repl-diskless-sync-delay", "0"};
-    } else {
-      options.flags = {"--replicaof", "127.0.0.1", std::to_string(first().port())};
+    } else if (i > 0) {
+      options.flags.insert(options.flags.end(),
+                           {"--replicaof", "127.0.0.1", std::to_string(first().port())});
+    } else if (nodes > 1) {
+      options.flags.insert(options.flags.end(), {"--repl-diskless-sync-delay", "0"});
     }
     nodes_.push_back(std::make_unique<Server>(context.nursery, options));
     nodes_.back()->start();
@@ -48,13 +54,17 @@ Cluster::Cluster(const Context& context, unsigned nodes, ServerKind kind) {
   converge();
 }
 
-void Cluster::converge() {
+void Cluster::await_writes() {
   // The writes of one origin arrive in order, so a node that has the last write has all of them.
   const std::string mark = std::to_string(++marks_);
   connections_.front().must({"SET", "kvbench:mark", mark});
   for (RespConnection& connection : connections_) {
     wait_for_text(connection, {"GET", "kvbench:mark"}, mark, std::chrono::milliseconds(1));
   }
+}
+
+void Cluster::converge() {
+  await_writes();
   settle();
 }
 

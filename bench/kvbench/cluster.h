@@ -17,14 +17,17 @@ class Cluster {
  public:
   // Of Redis, the other nodes are replicas of the first one, and links cannot be cut.
   Cluster(const Context& context, unsigned nodes, ServerKind kind = ServerKind::kvd);
+  // Every node runs this program with its flags.
+  Cluster(const Context& context, unsigned nodes, const ServerOptions& program);
 
   [[nodiscard]] const Server& node(std::size_t i) const { return *nodes_[i]; }
   [[nodiscard]] const Server& first() const { return *nodes_.front(); }
   [[nodiscard]] std::size_t size() const { return connections_.size(); }  // running nodes
   RespConnection& connection(std::size_t i) { return connections_[i]; }
 
-  // Waits until every node has all writes of the first one and is idle. Throws Failure after two
-  // minutes.
+  // Waits until every node has all writes of the first one. Throws Failure after two minutes.
+  void await_writes();
+  // Also waits until every node is idle.
   void converge();
 
   // Cuts the links between the first node and the other nodes, or restores them.

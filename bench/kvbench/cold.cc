@@ -114,19 +114,19 @@ Report run_cold(const Context& context, const ColdOptions& options) {
     return server;
   };
   const double rocksdb = writes_of_rocksdb(context, options, db_bench);
-  say_progress(fmt::format("RocksDB: {:.0f} writes a second", rocksdb));
+  print_progress(fmt::format("RocksDB: {:.0f} writes a second", rocksdb));
 
   Server first(context.nursery, node("a", {}));
   first.start();
   const auto [per_second, others_us] = write_to(first, options);
-  say_progress(fmt::format("kvd: {:.0f} writes a second", per_second));
+  print_progress(fmt::format("kvd: {:.0f} writes a second", per_second));
   first.stop();  // after that the files of the state stand still
   const auto state_bytes = static_cast<double>(first.disk_bytes("state"));
   const double copy_s = seconds_to_copy_state(context, first);
   first.start();
   first.settle(5min);
   const std::int64_t keys = RespConnection::open(first.port()).must({"DBSIZE"}).integer;
-  say_progress(fmt::format("a new member gets {} keys", keys));
+  print_progress(fmt::format("a new member gets {} keys", keys));
   Server member(context.nursery, node("b", first.peer_address()));
   const double join_s = seconds_to_join(member, first);
 

@@ -120,7 +120,7 @@ void measure_visibility(const Context& context, const ConvergeOptions& options, 
                           std::to_string(latency.quantile(0.5)),
                           std::to_string(latency.quantile(0.99)),
                           std::to_string(latency.quantile(0.999)), std::to_string(latency.max())});
-    say_progress(fmt::format("visible, {}: p50 {} µs, p99 {} µs", name, latency.quantile(0.5),
+    print_progress(fmt::format("visible, {}: p50 {} µs, p99 {} µs", name, latency.quantile(0.5),
                              latency.quantile(0.99)));
   };
   (void)visibility(cluster, options.samples / 10 + 1, "warm-up:");
@@ -193,7 +193,7 @@ void measure_heal(const Context& context, const ConvergeOptions& options, Report
     cluster.converge();
     overhead.push_back((cluster.usage().sent_bytes - sent) / payload);
     duplicates.push_back(cluster.node(1).metric("starling_duplicates_dropped_total") - dropped);
-    say_progress(fmt::format("heal: {:.0f} ops/s, {:.2f} x the payload", per_second.back(),
+    print_progress(fmt::format("heal: {:.0f} ops/s, {:.2f} x the payload", per_second.back(),
                              overhead.back()));
   }
   report.results["heal"] = {{"ops", options.heal_ops},
@@ -250,7 +250,7 @@ ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options,
     }
     accepting.add(single, all[0]);
     peers_us.push_back(all[1] + all[2]);
-    say_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
+    print_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
                              single, all[0], all[1] + all[2]));
   }
   return {accepting.contrast(), mean_of(peers_us)};

@@ -196,7 +196,7 @@ Report count_patterns(const Context& context, const CountOptions& options) {
   ProfiledNode node(context);
   for (const std::string& name : options.patterns) {
     counts[name] = count_pattern(options, pattern_named(name, options.keys), node);
-    say_progress(name + ": " + counts[name].dump());
+    print_progress(name + ": " + counts[name].dump());
     table.rows.push_back({name});
     for (const Json& count : counts[name]) {
       table.rows.back().push_back(fmt::format("{}", count.get<double>()));

@@ -258,7 +258,7 @@ Report run_memory(const Context& context, const MemoryOptions& options) {
     table.rows.push_back(row);
     plot.labels.push_back(type.name);
     plot.bars.push_back({{.value = payload}, {.value = ours.resident}, {.value = theirs.resident}});
-    say_progress(
+    print_progress(
         fmt::format("{}: kvd {:.0f} B, redis {:.0f} B", type.name, ours.resident, theirs.resident));
   }
   if (types.empty()) {

@@ -79,7 +79,7 @@ class OverloadMeasurement {
         run_resp_load(server_.port(),
                       {.connections = options_.clients, .pipeline = 16, .seconds = 3}, next)
             .per_second();
-    say_progress(fmt::format("capacity: {:.0f} commands per second", per_second));
+    print_progress(fmt::format("capacity: {:.0f} commands per second", per_second));
     return per_second;
   }
 
@@ -96,7 +96,7 @@ class OverloadMeasurement {
                                 .seconds = options_.warm_up_seconds + options_.seconds,
                                 .warm_up_seconds = options_.warm_up_seconds},
                                next);
-    say_progress(fmt::format("{:.0f} sent per second: {:.0f} served, p99 {} µs, {:.1f} % refused",
+    print_progress(fmt::format("{:.0f} sent per second: {:.0f} served, p99 {} µs, {:.1f} % refused",
                              rate, run.goodput(), run.report.latency_us.quantile(0.99),
                              run.refused_percent()));
     return run;

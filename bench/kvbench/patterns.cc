@@ -1,168 +1,153 @@
-// kvbench patterns: how do we compare with the best Redis or Valkey, in the patterns of
-// applications? All servers run the same commands in turn, with the same durability and core.
+// kvbench patterns: how do we compare with the best Redis or Valkey, under a sustained load of the
+// patterns of applications? Each server runs alone, with the same commands, durability and core.
 #include <algorithm>
 #include <array>
-#include <deque>
-#include <filesystem>
 #include <memory>
-#include <set>
+#include <span>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "bench/kvbench/application_workloads.h"
-#include "bench/kvbench/resp.h"
 #include "bench/kvbench/statistics.h"
-#include "bench/kvbench/subcommands.h"
+#include "bench/kvbench/sustained_load.h"
 
 namespace starling::bench {
 namespace {
 
+std::vector<std::string> sustained_pattern_names() {
+  std::vector<std::string> names = pattern_names();
+  names.insert(names.end(), {"SET-GET", "LPUSH-RPOP", "XADD-capped"});
+  return names;
+}
+
 struct PatternOptions {
-  std::vector<std::string> patterns = pattern_names();
-  std::string servers;
+  std::vector<std::string> patterns = sustained_pattern_names();
+  SustainedOptions sustained;
   std::uint64_t keys = 250'000;
-  std::uint64_t requests = 120'000;
-  unsigned rounds = 5;
+  unsigned nodes = 1;
+  unsigned rounds = 1;
 };
 
-// The costs of one server in one pattern. Less is better for all three.
-constexpr std::array cost_names{"throughput", "cpu", "memory"};
-using Costs = std::array<double, cost_names.size()>;  // seconds and CPU µs a command, bytes
+struct PatternCost {
+  const char* name;  // in JSON
+  const char* column;
+  double Figures::* figure;
+  bool more_is_better = false;
+};
+constexpr std::array pattern_costs{
+    PatternCost{"throughput", "throughput", &Figures::per_second, true},
+    PatternCost{"cpu", "CPU", &Figures::cpu_us_per_op},
+    PatternCost{"p99", "p99", &Figures::p99_us},
+    PatternCost{"memory", "memory", &Figures::resident_bytes}};
 
 struct PatternResult {
   std::string name;
-  std::vector<Costs> servers;  // kvd, the reference, the others
-
-  // To the server that is best in this cost, or to the reference alone.
-  [[nodiscard]] double ratio(std::size_t cost, bool to_best) const {
-    double theirs = servers[1].at(cost);
-    for (std::size_t i = 2; to_best && i < servers.size(); ++i) {
-      theirs = std::min(theirs, servers[i].at(cost));
-    }
-    return theirs / servers[0].at(cost);
-  }
+  std::vector<Figures> builds;  // of kvd
+  std::vector<Figures> peers;   // the reference first
 };
 
-// Such as "Valkey 9.1.0". Valkey also tells the version of Redis that it imitates.
-std::string product_of(const Context& context, const ServerOptions& options) {
-  Server server(context.nursery, options);
-  server.start();
-  RespConnection connection = RespConnection::open(server.port());
-  const auto valkey = server_info(connection, "valkey_version");
-  return valkey ? "Valkey " + *valkey
-                : "Redis " + server_info(connection, "redis_version").value_or("unknown");
+// Compares with the peer that is best in this cost. Above 1, kvd is better.
+double advantage(const Figures& kvd, std::span<const Figures> peers, const PatternCost& cost) {
+  double lowest = std::numeric_limits<double>::infinity();
+  for (const Figures& peer : peers) {
+    const double multiple = kvd.*cost.figure / peer.*cost.figure;
+    lowest = std::min(lowest, cost.more_is_better ? multiple : 1 / multiple);
+  }
+  return lowest;
 }
 
-// kvd, the Redis of --redis, and each other product under `directory`.
-std::vector<ServerOptions> find_servers(const Context& context, std::filesystem::path directory) {
-  if (directory.empty()) {
-    directory = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../servers";
-  }
-  std::set<std::string> programs{""};
-  std::error_code missing;
-  for (const auto& folder : std::filesystem::directory_iterator(directory, missing)) {
-    for (const char* program : {"bin/redis-server", "bin/valkey-server"}) {
-      if (std::filesystem::exists(folder.path() / program, missing)) {
-        programs.insert(folder.path() / program);
+// The Redis of --redis, and each other installed product.
+std::vector<ServerOptions> find_peers(const Context& context, const SustainedOptions& options) {
+  std::vector peers{with_product_name(context, context.redis(context.cores.server))};
+  for (const char* program : {"redis-server", "valkey-server"}) {
+    for (ServerOptions& peer : installed_servers(context, options, program)) {
+      if (std::ranges::find(peers, peer.name, &ServerOptions::name) == peers.end()) {
+        peers.push_back(std::move(peer));
       }
     }
   }
-  std::vector servers{context.kvd("kvd", context.cores.server)};
-  for (const std::string& program : programs) {
-    ServerOptions options = context.redis(context.cores.server);
-    if (!program.empty()) {
-      options.command = {program};
-    }
-    options.name = product_of(context, options);
-    if (std::ranges::find(servers, options.name, &ServerOptions::name) == servers.end()) {
-      servers.push_back(std::move(options));
-    }
-  }
-  return servers;
+  return peers;
 }
 
-PatternResult measure_pattern(const Context& context, const PatternOptions& options,
-                              const std::vector<ServerOptions>& programs, const Workload& pattern) {
-  std::deque<Server> servers;
-  for (const ServerOptions& program : programs) {
-    Server& server = servers.emplace_back(context.nursery, program);
-    server.start();
-    fill(server, pattern.needs_preload ? pattern.preload_count : 0, pattern.preload());
-    (void)cpu_us_when_quiet(server);
-  }
-  const RespLoad load{.pipeline = 16, .requests = options.requests};
-  const auto commands = static_cast<double>(options.requests * options.rounds);
-  PatternResult result{pattern.name, std::vector<Costs>(servers.size())};
+std::vector<Figures> measure_pattern(const Context& context, const PatternOptions& options,
+                                     const std::vector<ServerOptions>& programs,
+                                     const Workload& pattern) {
+  std::vector<Figures> means(programs.size());
   for (std::size_t round = 0; round < options.rounds; ++round) {
-    for (std::size_t turn = 0; turn < servers.size(); ++turn) {
-      const std::size_t i = (round + turn) % servers.size();  // a drift favours no server
-      const Server& server = servers[i];
-      const double before_us = server.cpu_us();
-      const RespLoadReport sent = run_resp_load(server.port(), load, pattern.commands(round + 1));
-      check_answered(server, sent);
-      auto& [seconds, cpu_us, bytes] = result.servers[i];
-      bytes = static_cast<double>(server.resident_bytes());
-      seconds += sent.seconds / commands;
-      cpu_us += (cpu_us_when_quiet(server) - before_us) / commands;
+    for (std::size_t turn = 0; turn < programs.size(); ++turn) {
+      const std::size_t i = (round + turn) % programs.size();  // a drift favours no server
+      Cluster cluster(context, options.nodes, programs[i]);
+      if (pattern.needs_preload) {
+        fill(cluster.first(), pattern.preload_count, pattern.preload());
+        cluster.converge();
+      }
+      means[i].add(measure_sustained(cluster, options.sustained, pattern.commands(round + 1)),
+                   1.0 / options.rounds);
     }
   }
-  return result;
+  return means;
 }
 
-// Adds a column of ratios to the table, with their geometric mean and their minimum.
-void add_ratios(const std::vector<PatternResult>& results, std::size_t cost, bool to_best,
-                Table& table, Json& json) {
-  const char* const against = to_best ? "ratio_to_best" : "ratio_to_reference";
-  const char* const name = cost_names.at(cost);
-  std::vector<double> column;
-  for (std::size_t i = 0; i < results.size(); ++i) {
-    json["patterns"][i][against][name] = column.emplace_back(results[i].ratio(cost, to_best));
+// Compares one build with the first `peers` peers. The table has multiples, which read without a
+// legend. The JSON has advantages, under the key `against`.
+Table compare_build(const std::vector<PatternResult>& results, std::size_t build,
+                    std::size_t peers, const std::string& against, Json& json) {
+  Table table{.title = {}, .columns = {"pattern"}, .rows = {}};
+  for (const PatternResult& result : results) {
+    table.rows.push_back({result.name});
   }
-  const double mean = geometric_mean_of(column);
-  const double worst = std::ranges::min(column);
-  json["geometric_mean"][against][name] = column.emplace_back(mean);
-  json["worst"][against][name] = column.emplace_back(worst);
-  for (std::size_t i = 0; i < column.size(); ++i) {
-    table.rows[i].push_back(fmt::format("{:.2f}", column[i]));
+  table.rows.push_back({"geometric mean"});
+  table.rows.push_back({"worst"});
+  for (const PatternCost& cost : pattern_costs) {
+    std::vector<double> column;
+    for (std::size_t i = 0; i < results.size(); ++i) {
+      json["patterns"][i][against][cost.name] = column.emplace_back(
+          advantage(results[i].builds[build], std::span(results[i].peers).first(peers), cost));
+    }
+    const double mean = geometric_mean_of(column);
+    const double worst = std::ranges::min(column);
+    json["geometric_mean"][against][cost.name] = column.emplace_back(mean);
+    json["worst"][against][cost.name] = column.emplace_back(worst);
+    table.columns.push_back(std::string("times the ") + cost.column);
+    for (std::size_t i = 0; i < column.size(); ++i) {
+      table.rows[i].push_back(
+          fmt::format("{:.2f}", cost.more_is_better ? column[i] : 1 / column[i]));
+    }
   }
+  return table;
 }
 
-Report pattern_report(const std::vector<std::string>& servers,
+// `names` are those of the builds, then those of the peers.
+Report pattern_report(const std::vector<std::string>& names,
                       const std::vector<PatternResult>& results) {
   Report report{.title = "patterns"};
-  Table ratios{.title = fmt::format("kvd against the best of {}",
-                                    fmt::join(servers.begin() + 1, servers.end(), ", ")),
-               .columns = {"pattern", "throughput", "CPU", "memory",
-                           servers[1] + " alone: throughput", "CPU", "memory"},
-               .rows = {},
-               .note = "Above 1, kvd is better. Each cell has its own best server."};
-  Table figures{.title = "Each server",
-                .columns = {"pattern, server", "per second", "CPU µs/op", "RSS MB"},
-                .rows = {}};
+  const std::size_t builds = results.front().builds.size();
+  const auto peers = std::span(names).subspan(builds);
+  Table figures = figures_table("pattern, server");
   for (const PatternResult& result : results) {
-    ratios.rows.push_back({result.name});
     Json pattern = {{"name", result.name}};
-    for (std::size_t i = 0; i < servers.size(); ++i) {
-      const auto [seconds, cpu_us, bytes] = result.servers[i];
-      pattern["servers"][servers[i]] = {
-          {"per_second", 1 / seconds}, {"cpu_us_per_op", cpu_us}, {"resident_bytes", bytes}};
-      figures.rows.push_back({result.name + ", " + servers[i], fmt::format("{:.0f}", 1 / seconds),
-                              fmt::format("{:.2f}", cpu_us), fmt::format("{:.1f}", bytes / 1e6)});
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      const Figures& server = i < builds ? result.builds[i] : result.peers[i - builds];
+      pattern["servers"][names[i]] = server.json();
+      figures.rows.push_back(figures_row(result.name + ", " + names[i], server));
     }
     report.results["patterns"].push_back(std::move(pattern));
   }
-  ratios.rows.push_back({"geometric mean"});
-  ratios.rows.push_back({"worst"});
-  for (const bool to_best : {true, false}) {
-    for (std::size_t cost = 0; cost < cost_names.size(); ++cost) {
-      add_ratios(results, cost, to_best, ratios, report.results);
-    }
+  for (std::size_t build = 0; build < builds; ++build) {
+    const std::string prefix = build == 0 ? "" : "other_kvd_";
+    Table& to_best = report.tables.emplace_back(
+        compare_build(results, build, peers.size(), prefix + "ratio_to_best", report.results));
+    to_best.title = fmt::format("{} against the best of {}", names[build], fmt::join(peers, ", "));
+    to_best.note = "Each cell has its own best server.";
+    Table& to_reference = report.tables.emplace_back(
+        compare_build(results, build, 1, prefix + "ratio_to_reference", report.results));
+    to_reference.title = fmt::format("{} against {}", names[build], peers.front());
   }
-  report.results["reference"] = servers[1];
-  report.tables = {ratios, figures};
-  if (servers.size() == 2) {
+  report.tables.push_back(std::move(figures));
+  report.results["reference"] = peers.front();
+  if (peers.size() == 1) {
     report.notes.emplace_back("found no other Redis or Valkey; `./dev deps servers` installs them");
   }
   return report;
@@ -170,19 +155,26 @@ Report pattern_report(const std::vector<std::string>& servers,
 
 Report compare_patterns(const Context& context, const PatternOptions& options) {
   pin_this_process(context.cores.load);
-  const std::vector<ServerOptions> servers = find_servers(context, options.servers);
+  std::vector<ServerOptions> programs = kvd_builds(context, options.sustained);
+  const auto builds = std::ssize(programs);
+  std::ranges::move(find_peers(context, options.sustained), std::back_inserter(programs));
   std::vector<PatternResult> results;
   for (const std::string& name : options.patterns) {
-    const PatternResult& result = results.emplace_back(
-        measure_pattern(context, options, servers, pattern_named(name, options.keys)));
-    say_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f}, memory {:.2f} of the best", name,
-                             result.ratio(0, true), result.ratio(1, true), result.ratio(2, true)));
+    const auto all = measure_pattern(context, options, programs, pattern_named(name, options.keys));
+    results.push_back(
+        {name, {all.begin(), all.begin() + builds}, {all.begin() + builds, all.end()}});
+    print_progress(fmt::format("{}: kvd answers {:.0f} commands a second", name, all[0].per_second));
   }
-  std::vector<std::string> names(servers.size());
-  std::ranges::transform(servers, names.begin(), &ServerOptions::name);
+  std::vector<std::string> names(programs.size());
+  std::ranges::transform(programs, names.begin(), &ServerOptions::name);
   Report report = pattern_report(names, results);
-  report.results.update(
-      Json{{"keys", options.keys}, {"requests", options.requests}, {"rounds", options.rounds}});
+  const RespLoad& load = options.sustained.load;
+  report.results.update(Json{{"keys", options.keys},
+                             {"requests", load.requests},
+                             {"seconds", load.seconds},
+                             {"pipeline", load.pipeline},
+                             {"nodes", options.nodes},
+                             {"rounds", options.rounds}});
   return report;
 }
 
@@ -194,18 +186,13 @@ Subcommand add_patterns(CLI::App& app) {
       "patterns", "Compares kvd with the best Redis or Valkey, in the patterns of applications.");
   patterns->add_option("--only", options->patterns, "Only these patterns")
       ->delimiter(',')
-      ->check(CLI::IsMember(pattern_names()));
-  patterns
-      ->add_option("--servers", options->servers,
-                   "Has further servers as */bin/redis-server or */bin/valkey-server; default: "
-                   "../servers, from the directory of kvbench")
-      ->check(CLI::ExistingDirectory);
-  const CLI::Range count(std::uint64_t{1}, std::uint64_t{1} << 32);
+      ->check(CLI::IsMember(sustained_pattern_names()));
+  add_sustained_options(patterns, options->sustained);
   patterns->add_option("-k,--keys", options->keys, "Different keys, or members of one key")
-      ->check(count)
+      ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();
-  patterns->add_option("-n,--requests", options->requests, "Commands of a round")
-      ->check(count)
+  patterns->add_option("--nodes", options->nodes, "Members of kvd; a primary and its replicas")
+      ->check(CLI::Range(1, 9))
       ->capture_default_str();
   patterns->add_option("--rounds", options->rounds, "Runs of each server in a pattern")
       ->check(CLI::Range(1, 1000))

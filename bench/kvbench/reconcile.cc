@@ -178,7 +178,7 @@ Report run_reconcile(const ReconcileOptions& options, const std::filesystem::pat
                           std::to_string(differences * 8), std::to_string(cost.row_bytes),
                           std::to_string(cost.round_trips), fmt::format("{:.2f}", cost.lending_s),
                           fmt::format("{:.2f}", cost.asking_s)});
-    say_progress(fmt::format("{} differences: {} coded bytes", differences, cost.coded_bytes));
+    print_progress(fmt::format("{} differences: {} coded bytes", differences, cost.coded_bytes));
   }
   report.tables.push_back(std::move(table));
   return report;

@@ -372,7 +372,7 @@ class Comparison {
       server->start();
       RespConnection connection = RespConnection::open(server->port());
       if (!has_command(connection, workload.command)) {
-        say_progress(fmt::format("{}: skipped, {} does not have it", workload.command,
+        print_progress(fmt::format("{}: skipped, {} does not have it", workload.command,
                                  server->options().name));
         skipped_.push_back(workload.command);
         return;
@@ -391,7 +391,7 @@ class Comparison {
     for (const Mode& mode : modes_) {
       const Cell& cell =
           cells_.emplace_back(measure(options_, workload, mode, value_bytes, servers));
-      say_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f} of Redis", cell.name,
+      print_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f} of Redis", cell.name,
                                cell.throughput.median, cell.cpu_ratio()));
     }
   }

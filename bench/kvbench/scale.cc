@@ -66,7 +66,7 @@ class Growths {
                            fmt::format("{:.2f}", kvd.ratio_of_means()),
                            fmt::format("{:.2f}-{:.2f}", kvd.ratio.q1, kvd.ratio.q3),
                            redis ? fmt::format("{:.2f}", redis->ratio_of_means()) : ""});
-    say_progress(fmt::format("{}: {:.2f} times the CPU", name, kvd.ratio_of_means()));
+    print_progress(fmt::format("{}: {:.2f} times the CPU", name, kvd.ratio_of_means()));
   }
   [[nodiscard]] Report report() const {
     return {.title = "scale", .results = {{"rows", rows_}}, .tables = {table_}};

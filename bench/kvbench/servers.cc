@@ -338,6 +338,12 @@ std::chrono::duration<double> Server::start() {
     }
     command.insert(command.end(), options_.flags.begin(), options_.flags.end());
     launch_without_output(command);
+  } else if (options_.kind == ServerKind::kvrocks) {
+    port_ = free_port();
+    command.insert(command.end(), {"--port", std::to_string(port_), "--bind", "127.0.0.1", "--dir",
+                                   data, "--log-dir", "stderr"});
+    command.insert(command.end(), options_.flags.begin(), options_.flags.end());
+    launch_without_output(command);
   } else {
     command.insert(command.end(), {"--data", data, "--name", options_.name});
     for (const char* flag : {"--client", "--peer", "--resp", "--http"}) {

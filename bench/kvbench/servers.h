@@ -1,4 +1,4 @@
-// Starts the servers of a benchmark: kvd, redis-server and etcd processes on free loopback ports,
+// Starts the servers of a benchmark: kvd, Redis, Kvrocks and etcd processes on free loopback ports,
 // with temporary directories.
 #pragma once
 
@@ -71,7 +71,7 @@ class Nursery {
   int directories_ = 0;
 };
 
-enum class ServerKind : std::uint8_t { kvd, redis, etcd };
+enum class ServerKind : std::uint8_t { kvd, redis, kvrocks, etcd };
 
 struct ServerOptions {
   ServerKind kind = ServerKind::kvd;

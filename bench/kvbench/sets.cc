@@ -224,7 +224,7 @@ Subcommand add_sets(CLI::App& app) {
             std::vector<SizeResult> results;
             for (const std::uint64_t size : options->sizes) {
               results.push_back(SizeRun(context, *options, size).run());
-              say_progress(fmt::format("{} elements: add {:.2f} µs, remote {:.2f} µs", size,
+              print_progress(fmt::format("{} elements: add {:.2f} µs, remote {:.2f} µs", size,
                                        median_of(results.back().add.here_us),
                                        median_of(results.back().add.remote_us)));
             }

@@ -113,7 +113,7 @@ class SlowNodeMeasurement {
   };
 
   void measure(const std::string& phase, double seconds = 0) {
-    say_progress(phase);
+    print_progress(phase);
     SlowNodeOptions options = options_;
     options.seconds = seconds > 0 ? seconds : options.seconds;
     const auto begin = SteadyClock::now();

@@ -107,7 +107,7 @@ Report run_start(const Context& context, const StartOptions& options) {
       plot.bars[group++].push_back({spread.median * 1e3, spread.q1 * 1e3, spread.q3 * 1e3});
     }
     table.rows.push_back(row);
-    say_progress(
+    print_progress(
         fmt::format("{}: empty {} ms, clean {} ms, kill -9 {} ms", row[0], row[1], row[2], row[3]));
   }
   report.tables.push_back(std::move(table));

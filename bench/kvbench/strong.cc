@@ -244,7 +244,7 @@ Report run_strong(const Context& context, const StrongOptions& options) {
   std::vector<std::vector<StrongFigure>> etcd;
   for (unsigned round = 0; round < options.rounds; ++round) {
     for (const bool is_etcd : {round % 2 != 0, round % 2 == 0}) {
-      say_progress(fmt::format("round {}: {}", round + 1, is_etcd ? "etcd" : "kvd"));
+      print_progress(fmt::format("round {}: {}", round + 1, is_etcd ? "etcd" : "kvd"));
       const ServerKind kind = is_etcd ? ServerKind::etcd : ServerKind::kvd;
       (is_etcd ? etcd : kvd).push_back(measure_voters(context, kind, options));
     }

@@ -39,7 +39,7 @@ std::string check_not_negative(const std::string& number) {
              : number + " is not a number from 0 on";
 }
 
-void say_progress(const std::string& line) {
+void print_progress(const std::string& line) {
   fmt::print(stderr, "{}\n", line);
   std::fflush(stderr);
 }

@@ -34,6 +34,7 @@ struct Subcommand {
 };
 
 Subcommand add_patterns(CLI::App& app);
+Subcommand add_beyond_memory(CLI::App& app);
 Subcommand add_counts(CLI::App& app);
 Subcommand add_all(CLI::App& app);
 Subcommand add_redis(CLI::App& app);
@@ -60,7 +61,7 @@ void add_seconds(CLI::App* app, const std::string& name, double& seconds, const 
 [[nodiscard]] std::string check_not_negative(const std::string& number);
 
 // Prints a progress line to standard error, because a run takes minutes.
-void say_progress(const std::string& line);
+void print_progress(const std::string& line);
 
 // Throws Failure if the server has refused a command of this load.
 void check_answered(const Server& server, const RespLoadReport& load);

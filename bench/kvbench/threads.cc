@@ -61,7 +61,7 @@ Report run_threads(const Context& context, const ThreadsOptions& options) {
                             fmt::format("{:.0f}", gain.other),
                             fmt::format("{:.2f}", gain.ratio_of_means()),
                             fmt::format("{:.2f}-{:.2f}", gain.ratio.q1, gain.ratio.q3)});
-      say_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio_of_means()));
+      print_progress(fmt::format("{}: {:.2f} times as many", name, gain.ratio_of_means()));
     }
   }
   report.tables.push_back(std::move(table));

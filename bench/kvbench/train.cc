@@ -58,7 +58,7 @@ class Training {
   void note(const std::string& name, std::uint64_t replies) {
     report_.results["replies"][name] = replies;
     table_.rows.push_back({name, std::to_string(replies)});
-    say_progress(fmt::format("{}: {} replies", name, replies));
+    print_progress(fmt::format("{}: {} replies", name, replies));
   }
 
   void train_alone(const Workload& workload) {

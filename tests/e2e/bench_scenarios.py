@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 from harness import BIN, PATIENCE, Failed, TooLate, check, check_contains, check_equal, check_in_time, eventually, need_program
+from servers import current_server
 
 
 def bench(lab, *args, env=None):
@@ -85,13 +86,40 @@ def scenario_bench_compares_patterns(lab):
         servers = pattern["servers"]
         kvd = servers.pop("kvd")
         check_equal(len(servers), 1 + len(installed), f"the number of servers in {list(servers)}")
-        for cost, figure, sign in (("throughput", "per_second", -1), ("cpu", "cpu_us_per_op", 1), ("memory", "resident_bytes", 1)):
+        for cost, figure, sign in (("throughput", "per_second", -1), ("cpu", "cpu_us_per_op", 1), ("p99", "p99_us", 1),
+                                   ("memory", "resident_bytes", 1)):
             ratios = {name: (server[figure] / kvd[figure]) ** sign for name, server in servers.items()}
             check(math.isclose(pattern["ratio_to_best"][cost], min(ratios.values())), f"{cost} of {pattern}")
             check(math.isclose(pattern["ratio_to_reference"][cost], ratios[result["reference"]]), f"{cost} of {pattern}")
     one, other = (pattern["ratio_to_best"]["cpu"] for pattern in result["patterns"])
     check(math.isclose(result["geometric_mean"]["ratio_to_best"]["cpu"] ** 2, one * other), f"the mean in {result}")
     check_equal(result["worst"]["ratio_to_best"]["cpu"], min(one, other), "the worst ratio")
+
+
+def scenario_bench_sustains_patterns_on_clusters(lab):
+    """kvbench patterns --nodes 3 runs for a time, without pipelines, and compares a second build, too"""
+    need_program("redis-server", "redis-server")
+    (lab.path / "no-servers").mkdir()
+    result = results(lab, "patterns", "--only", "SET-GET", "-k", "100", "--nodes", "3", "-P", "1", "-s", "0.3", "--warm-up", "0.1",
+                     "--other-kvd", BIN / "kvd", "--servers", lab.path / "no-servers")
+    servers = result["patterns"][0]["servers"]
+    check_equal(list(servers), ["kvd", "other kvd", result["reference"]], "the servers")
+    for figures in servers.values():
+        check(figures["peak_resident_bytes"] >= figures["resident_bytes"] > 3 * 2**20, f"the memory of three nodes in {figures}")
+    expected = servers["other kvd"]["per_second"] / servers[result["reference"]]["per_second"]
+    check(math.isclose(result["worst"]["other_kvd_ratio_to_best"]["throughput"], expected), f"the ratio of the second build in {result}")
+
+
+def scenario_bench_compares_beyond_memory(lab):
+    """kvbench beyond-memory measures kvd, Kvrocks and Valkey with the same keys, and names a server that is missing"""
+    current_server("kvrocks-2.14")
+    current_server("valkey-server-9.1")
+    runs = results(lab, "beyond-memory", "--memory", "32", "--data", "0.01", "-n", "500")["runs"]
+    check_equal([run["keys"] for run in runs], [int(0.01 * 32 * 2**20 / 116)] * 4, "the keys of each run")
+    for run in runs:
+        check_equal([name.split()[0] for name in run["servers"]], ["kvd", "Kvrocks", "Valkey"], "the servers")
+        check(all(figures["cpu_us_per_op"] > 0 for figures in run["servers"].values()), f"CPU time in {run}")
+    check_contains(bench(lab, "beyond-memory", "--servers", lab.path).stderr, "found no kvrocks", "the error without Kvrocks")
 
 
 def scenario_bench_counts_fail_off_budget(lab):
