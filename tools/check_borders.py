@@ -85,7 +85,7 @@ BORDERS = [
     ("storage/disk/", ["crdt/", "common/file/", "storage/store.h", "storage/disk/"]),
     ("storage/rocksdb/", ["crdt/", "storage/"]),
     ("storage/", ["crdt/", "storage/"]),
-    ("wire/messages", ["crdt/", "wire/messages", "wire/shard/fitness.h"]),
+    ("wire/messages", ["crdt/", "wire/messages", "wire/native_commands.h", "wire/shard/fitness.h"]),
     ("wire/resp/", ["wire/resp/"]),
     ("wire/json/", ["crdt/", "wire/json/"]),
     ("wire/rdb/", ["crdt/json/value.h", "wire/rdb/"]),
@@ -167,6 +167,8 @@ def broken_rule(file, quoted, included):
     for library, pattern, homes in HOMES:
         if re.match(pattern, included) and not starts(file, homes):
             return f"only {', '.join(homes)} may see {library}"
+    if included.startswith("starling/") and included != "starling/codes.h" and not starts(file, ["client/", "bench/", "tests/"]):
+        return "the server sees only <starling/codes.h> of the client library"
     if file.startswith("wire/messages") and re.match(r"capnp/|kj/|.*\.capnp\.h$", included):
         return "the plain message structs do not see Cap'n Proto"
     if not quoted and starts(file, PURE) and not starts(file, ["common/file/", "common/tls/"]) and re.match(IMPURE, included):

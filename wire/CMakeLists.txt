@@ -1,5 +1,7 @@
 # Plain message structs, and the codec, the only place that sees Cap'n Proto.
 starling_library(starling_messages DEPS starling_crdt)
+# <starling/codes.h> has the numbers of the client protocol, and includes nothing of ours.
+target_include_directories(starling_messages INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/client/include>)
 
 # The texts by which programs hand each other a trace.
 starling_library(starling_trace_context

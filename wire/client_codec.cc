@@ -1,7 +1,7 @@
-#include "wire/shard/slots.h"
 #include "wire/capnp_message.h"
 #include "wire/client.capnp.h"
 #include "wire/plain_text.h"
+#include "wire/shard/slots.h"
 #include "wire/trace_context.h"
 
 namespace starling::wire {
@@ -337,13 +337,14 @@ class ClientDecoder {
 
 }  // namespace
 
-// The compiler names a code that is missing here.
+// The compiler names a code that is missing here, in the schema or in `native_commands`.
 bool is_known(CommandCode code) {
   using C = schema::CommandCode;
   switch (code) {
-#define STARLING_COMMAND(name, in_schema)                        \
-  case CommandCode::name:                                        \
-    static_assert(same_number(C::in_schema, CommandCode::name)); \
+#define STARLING_COMMAND(name, in_schema)                                       \
+  case CommandCode::name:                                                       \
+    static_assert(same_number(C::in_schema, CommandCode::name));                \
+    static_assert(native_command(CommandCode::name).code == CommandCode::name); \
     return true
     STARLING_COMMAND(get, GET);
     STARLING_COMMAND(set, SET);

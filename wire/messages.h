@@ -11,10 +11,13 @@
 #include <variant>
 #include <vector>
 
+#include <starling/codes.h>
+
 #include "crdt/digest.h"
 #include "crdt/entry.h"
 #include "crdt/run.h"
 #include "crdt/version_vector.h"
+#include "wire/native_commands.h"
 #include "wire/shard/fitness.h"
 
 namespace starling::wire {
@@ -333,130 +336,9 @@ using PeerMessage = std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, Me
 
 // ---------------------------------------------------------------- clients
 
-// These numbers are part of the protocol and must not change.
-enum class CommandCode : std::uint16_t {
-  // strings and counters
-  get = 1,   // -> bytes | nil
-  set = 2,   // args[0] = value -> ok
-  incr = 3,  // number = delta -> integer: the sum on this node
-  // any object
-  del = 10,         // -> integer: 1 if the key existed
-  exists = 11,      // -> integer 0 | 1
-  type = 12,        // -> bytes: type name
-  expire = 13,      // number = milliseconds from now -> integer: 1 if the key exists
-  redis = 14,       // args = words of a Redis command that names keys -> bytes: its reply in RESP2
-  redis_read = 15,  // the same for a command that only reads
-  restore = 16,     // args[0] = a record of a backup, number = flags -> see wire/restore.h
-  // sets
-  set_add = 20,      // args = elements -> integer: number of new elements
-  set_remove = 21,   // args = elements -> integer: number of elements that existed
-  set_has = 22,      // args[0] -> integer 0 | 1
-  set_members = 23,  // -> list, sorted
-  set_size = 24,     // -> integer: number of elements; 0 if the key does not exist
-  // remove-wins sets
-  rw_set_add = 25,      // args = elements -> integer: number of new elements
-  rw_set_remove = 26,   // args = elements -> integer: number of elements that existed
-  rw_set_has = 27,      // args[0] = element -> integer: 0 or 1
-  rw_set_members = 28,  // -> list, sorted
-  rw_set_size = 29,     // -> integer: number of elements
-  // hashes
-  hash_set = 30,      // args = field, value, … -> integer: number of new fields
-  hash_get = 31,      // args[0] = field -> bytes | nil
-  hash_del = 32,      // args = fields -> integer: number of fields that existed
-  hash_get_all = 33,  // -> list field, value, …; sorted by field
-  hash_incr = 34,     // args[0] = field, number = delta -> integer
-  hash_size = 35,     // -> integer: number of fields; 0 if the key does not exist
-  // flags and multi-value registers
-  flag_enable = 40,   // -> ok
-  flag_disable = 41,  // -> ok
-  flag_get = 42,      // -> integer 0 | 1
-  mv_set = 50,        // args[0] = value -> ok
-  mv_get = 51,        // -> list of concurrent values
-  // disable-wins flags
-  dw_flag_enable = 43,   // -> ok
-  dw_flag_disable = 44,  // -> ok
-  dw_flag_get = 45,      // -> integer: 0 or 1
-  // JSON documents as a whole
-  json_set = 52,  // args[0] = JSON text -> ok
-  json_get = 53,  // -> bytes: the compact text | nil
-  // sorted sets
-  zset_add = 55,  // args = member, score as text, … -> integer: number of new members
-  // lists
-  list_push = 57,  // args = elements, for the right end -> integer: the new length
-  // streams
-  stream_put = 58,  // args = ID, field, value, … -> ok; replaces the entry that has this ID
-  // scans, which read a snapshot
-  scan = 60,  // key = prefix, args[0] = cursor ("" to begin), number = max keys -> list: next
-              // cursor, keys…
-  // args[0] = cursor, args[1] = Unix ms from which times to live count (optional), number = max
-  // bytes -> list: next cursor, NDJSON lines
-  export_ = 61,
-  backup = 62,  // args[0] = cursor, args[1] = hashes of known blocks, number = max bytes -> list:
-                // next cursor, time and V of the snapshot, blocks
-  // args = V of a backup, its predecessors; number 1: change nothing -> integer: 1 if the backup is
-  // of another cluster
-  begin_restore = 63,
-  // explanations, as JSON
-  why = 70,
-  explain = 71,
-  conflicts = 72,  // args[0] = key, or none for all; number = limit, 0 = 100
-  // the node, as JSON
-  status = 80,     // number: 1 = with digests
-  partition = 90,  // args = member names; none = all. Only with --allow-faults
-  heal = 91,
-  forget = 92,  // args = names of members that are away; number 1: even if most members are away
-  // salvage: a node that all others refuse, and a member (docs/internals/client-protocol.md)
-  taken = 93,  // -> bytes: the entries that this node has, and those that it will never accept
-  // args[0] = answer to `taken`; none: next page -> list: runs; last: empty. Then number 1 -> list:
-  // strong keys that were left out
-  salvage = 94,
-  adopt = 95,  // args = runs from `salvage` -> ok
-  // the state on disk (docs/internals/client-protocol.md)
-  verify = 100,  // args[0] = cursor, args[1] = one bucket; number = max bytes -> list: next cursor,
-                 // lines of JSON
-  repair = 101,  // -> ok: the state of another member will replace that of this node
-  raise_format = 102,  // -> ok: this node has disk format 4, and all members will follow
-  // args = "voters", names…; number 1: accept the loss of the majority -> ok
-  // args = "add" | "remove", database ("" for all), prefix -> integer: 1 if the rules have changed
-  strong = 110,
-  shard_routes = 120,  // -> bytes: shard::Routes; there are none without shards
-  // args = "init", name, slots ("" for all) | "split", name, new name, slots, members… |
-  // "assign", name | "forget", name -> ok
-  shard = 121,
-  // args[0] = Redis requests, number = their replies, key = one of their shard -> bytes: the
-  // replies
-  pipeline = 130,
-};
-
-[[nodiscard]] constexpr bool is_write(CommandCode code) {
-  switch (code) {
-    case CommandCode::set:
-    case CommandCode::incr:
-    case CommandCode::del:
-    case CommandCode::expire:
-    case CommandCode::redis:
-    case CommandCode::restore:
-    case CommandCode::set_add:
-    case CommandCode::set_remove:
-    case CommandCode::rw_set_add:
-    case CommandCode::rw_set_remove:
-    case CommandCode::hash_set:
-    case CommandCode::hash_del:
-    case CommandCode::hash_incr:
-    case CommandCode::flag_enable:
-    case CommandCode::flag_disable:
-    case CommandCode::dw_flag_enable:
-    case CommandCode::dw_flag_disable:
-    case CommandCode::mv_set:
-    case CommandCode::json_set:
-    case CommandCode::zset_add:
-    case CommandCode::list_push:
-    case CommandCode::stream_put:
-      return true;
-    default:
-      return false;
-  }
-}
+using starling::CommandCode;
+using starling::ErrorCode;
+using starling::ErrorReason;
 
 struct Command {
   CommandCode code = CommandCode::get;
@@ -488,46 +370,6 @@ struct Request {
   std::optional<Trace> trace{};  // empty: none that the client knows
   std::uint64_t shard = 0;       // the id of the shard that gave the token; 0: unknown
   friend bool operator==(const Request&, const Request&) = default;
-};
-
-enum class ErrorCode : std::uint16_t {
-  bad_request = 1,   // malformed or out of range
-  wrong_type = 2,    // the key holds another type
-  not_a_number = 3,  // INCR on text
-  overflow = 4,      // the result does not fit into 64 bits
-  too_large = 5,     // the key, value or entry exceeds its limit
-  behind = 6,        // this node does not cover the token yet
-  not_ready = 7,     // still loading the first copy of the data, or stopping
-  no_space = 8,      // the disk is nearly full
-  busy = 9,          // a bounded queue is full; try again later
-  refused = 10,      // by a policy, e.g. faults without --allow-faults
-  storage = 11,      // stored bytes are corrupt
-  timeout = 12,
-  unsupported = 13,
-};
-
-// Distinguishes errors of one code, so that no program has to match a message.
-enum class ErrorReason : std::uint16_t {
-  none = 0,
-  already_applied = 1,        // a retry: the first attempt took effect, but its reply is gone
-  write_in_query = 2,         // a Redis command that writes was sent as a read
-  unknown_redis_command = 3,  // the node has no Redis command of this name
-  op_id_reused = 4,           // another request had this operation id
-  node_expelled = 5,          // the other members refuse this node permanently
-  no_repair_source = 6,       // no other member can supply a state
-  salvage_unavailable = 7,    // the message says how to save the data instead
-  tls_required = 8,           // a plaintext connection to a TLS port
-  mixed_keys = 9,             // the request uses both strong and ordinary keys
-  rule_pending = 10,          // the rule of a strong key is not in force yet
-  no_quorum = 11,             // no leader of strong keys has run the request
-  outcome_unknown = 12,       // the leader of strong keys may have applied the request
-  moved = 13,                 // another shard owns a key
-  cross_slot = 14,            // the keys of a request have several slots
-  no_slots = 15,              // the node has no slots yet, or no shard owns a key
-  foreign_token = 16,         // the session token is that of another shard
-  splitting = 17,             // the request has to wait for the end of a split
-  session_ended = 18,         // the node has ended the Redis session of `pipeline`
-  deleting = 19,              // the large old value of a strong key is still being deleted
 };
 
 struct Error {

@@ -9,98 +9,6 @@
 namespace starling {
 namespace {
 
-// The public header repeats the numbers of the wire protocol, so that it needs no internal header.
-template <auto ours, auto theirs>
-constexpr bool same = std::to_underlying(ours) == std::to_underlying(theirs);
-#define SAME(name) static_assert(same<CommandCode::name, wire::CommandCode::name>)
-SAME(get);
-SAME(set);
-SAME(incr);
-SAME(del);
-SAME(exists);
-SAME(type);
-SAME(expire);
-SAME(redis);
-SAME(redis_read);
-SAME(restore);
-SAME(set_add);
-SAME(set_remove);
-SAME(set_has);
-SAME(set_members);
-SAME(set_size);
-SAME(rw_set_add);
-SAME(rw_set_remove);
-SAME(rw_set_has);
-SAME(rw_set_members);
-SAME(rw_set_size);
-SAME(hash_set);
-SAME(hash_get);
-SAME(hash_del);
-SAME(hash_get_all);
-SAME(hash_incr);
-SAME(hash_size);
-SAME(flag_enable);
-SAME(flag_disable);
-SAME(flag_get);
-SAME(dw_flag_enable);
-SAME(dw_flag_disable);
-SAME(dw_flag_get);
-SAME(mv_set);
-SAME(mv_get);
-SAME(json_set);
-SAME(json_get);
-SAME(zset_add);
-SAME(list_push);
-SAME(stream_put);
-SAME(scan);
-SAME(export_);
-SAME(backup);
-SAME(begin_restore);
-SAME(why);
-SAME(explain);
-SAME(conflicts);
-SAME(status);
-SAME(partition);
-SAME(heal);
-SAME(forget);
-#undef SAME
-#define SAME(name) static_assert(same<ErrorCode::name, wire::ErrorCode::name>)
-SAME(bad_request);
-SAME(wrong_type);
-SAME(not_a_number);
-SAME(overflow);
-SAME(too_large);
-SAME(behind);
-SAME(not_ready);
-SAME(no_space);
-SAME(busy);
-SAME(refused);
-SAME(storage);
-SAME(timeout);
-SAME(unsupported);
-#undef SAME
-#define SAME(name) static_assert(same<ErrorReason::name, wire::ErrorReason::name>)
-SAME(already_applied);
-SAME(write_in_query);
-SAME(unknown_redis_command);
-SAME(op_id_reused);
-SAME(node_expelled);
-SAME(no_repair_source);
-SAME(salvage_unavailable);
-SAME(tls_required);
-SAME(mixed_keys);
-SAME(rule_pending);
-SAME(no_quorum);
-SAME(outcome_unknown);
-SAME(moved);
-SAME(cross_slot);
-SAME(no_slots);
-SAME(foreign_token);
-SAME(splitting);
-SAME(session_ended);
-SAME(deleting);
-#undef SAME
-
 struct ToValue {
   Value operator()(wire::Nil) const { return std::monostate{}; }
   Value operator()(wire::Ok) const { return Done{}; }
@@ -151,7 +59,7 @@ std::vector<wire::Command> to_wire(std::vector<Command> commands) {
   std::vector<wire::Command> converted;
   converted.reserve(commands.size());
   for (Command& command : commands) {
-    converted.push_back({.code = static_cast<wire::CommandCode>(std::to_underlying(command.code)),
+    converted.push_back({.code = command.code,
                          .db = command.db,
                          .key = std::move(command.key),
                          .args = std::move(command.args),
@@ -177,9 +85,7 @@ std::optional<std::uint16_t> moved_slot(const wire::Error& error) {
 }
 
 Error from_wire(wire::Error error) {
-  Error converted{.code = static_cast<ErrorCode>(std::to_underlying(error.code)),
-                  .message = std::move(error.message),
-                  .reason = static_cast<ErrorReason>(std::to_underlying(error.reason))};
+  Error converted{.code = error.code, .message = std::move(error.message), .reason = error.reason};
   if (converted.reason == ErrorReason::none) {
     converted.reason = reason_of_old_node(converted);
   }

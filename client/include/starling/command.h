@@ -9,74 +9,10 @@
 #include <variant>
 #include <vector>
 
+#include <starling/codes.h>
 #include <starling/error.h>
 
 namespace starling {
-
-// The numbers are those of the client protocol; docs/internals/client-protocol.md lists the
-// arguments of each command.
-enum class CommandCode : std::uint16_t {
-  get = 1,
-  set = 2,
-  incr = 3,
-  del = 10,
-  exists = 11,
-  type = 12,
-  expire = 13,
-  redis = 14,
-  redis_read = 15,
-  restore = 16,
-  set_add = 20,
-  set_remove = 21,
-  set_has = 22,
-  set_members = 23,
-  set_size = 24,
-  rw_set_add = 25,
-  rw_set_remove = 26,
-  rw_set_has = 27,
-  rw_set_members = 28,
-  rw_set_size = 29,
-  hash_set = 30,
-  hash_get = 31,
-  hash_del = 32,
-  hash_get_all = 33,
-  hash_incr = 34,
-  hash_size = 35,
-  flag_enable = 40,
-  flag_disable = 41,
-  flag_get = 42,
-  dw_flag_enable = 43,
-  dw_flag_disable = 44,
-  dw_flag_get = 45,
-  mv_set = 50,
-  mv_get = 51,
-  json_set = 52,
-  json_get = 53,
-  zset_add = 55,
-  list_push = 57,
-  stream_put = 58,
-  scan = 60,
-  export_ = 61,
-  backup = 62,
-  begin_restore = 63,
-  why = 70,
-  explain = 71,
-  conflicts = 72,
-  status = 80,
-  partition = 90,
-  heal = 91,
-  forget = 92,
-  taken = 93,
-  salvage = 94,
-  adopt = 95,
-  verify = 100,
-  repair = 101,
-  raise_format = 102,  // -> ok: the cluster moves to disk format 4
-  strong = 110,
-  shard_routes = 120,
-  shard = 121,
-  pipeline = 130,
-};
 
 struct Command {
   CommandCode code = CommandCode::get;

@@ -44,70 +44,6 @@ std::optional<double> parse_score(std::string_view text) {
 
 Error bad_request(std::string text) { return {ErrorCode::bad_request, std::move(text)}; }
 
-// The key and the arguments that a command requires.
-struct Needs {
-  ObjectType type = ObjectType::none;  // of the key, if it exists; none: any
-  std::size_t args = 0;                // at least
-  bool pairs = false;
-};
-
-Needs needs_of(CommandCode code) {
-  switch (code) {
-    case CommandCode::set:
-      return {.args = 1};
-    case CommandCode::get:
-    case CommandCode::incr:
-      return {.type = ObjectType::string};
-    case CommandCode::set_members:
-    case CommandCode::set_size:
-      return {.type = ObjectType::set};
-    case CommandCode::set_add:
-    case CommandCode::set_remove:
-    case CommandCode::set_has:
-      return {.type = ObjectType::set, .args = 1};
-    case CommandCode::rw_set_members:
-    case CommandCode::rw_set_size:
-      return {.type = ObjectType::rw_set};
-    case CommandCode::rw_set_add:
-    case CommandCode::rw_set_remove:
-    case CommandCode::rw_set_has:
-      return {.type = ObjectType::rw_set, .args = 1};
-    case CommandCode::hash_get_all:
-    case CommandCode::hash_size:
-      return {.type = ObjectType::hash};
-    case CommandCode::hash_get:
-    case CommandCode::hash_del:
-    case CommandCode::hash_incr:
-      return {.type = ObjectType::hash, .args = 1};
-    case CommandCode::hash_set:
-      return {.type = ObjectType::hash, .args = 2, .pairs = true};
-    case CommandCode::flag_enable:
-    case CommandCode::flag_disable:
-    case CommandCode::flag_get:
-      return {.type = ObjectType::flag};
-    case CommandCode::dw_flag_enable:
-    case CommandCode::dw_flag_disable:
-    case CommandCode::dw_flag_get:
-      return {.type = ObjectType::dw_flag};
-    case CommandCode::mv_get:
-      return {.type = ObjectType::mv_register};
-    case CommandCode::mv_set:
-      return {.type = ObjectType::mv_register, .args = 1};
-    case CommandCode::json_get:
-      return {.type = ObjectType::json};
-    case CommandCode::json_set:
-      return {.type = ObjectType::json, .args = 1};
-    case CommandCode::zset_add:
-      return {.type = ObjectType::sorted_set, .args = 2, .pairs = true};
-    case CommandCode::list_push:
-      return {.type = ObjectType::list, .args = 1};
-    case CommandCode::stream_put:
-      return {.type = ObjectType::stream, .args = 1};
-    default:
-      return {};
-  }
-}
-
 Object::Fields fields_of(CommandCode code) {
   switch (code) {
     case CommandCode::hash_get:
@@ -164,7 +100,7 @@ class Execution {
                     : Object(transaction, {command.db, command.key}, fields_of(command.code))) {}
 
   Result run() {
-    const auto unfit = check(needs_of(command_.code));
+    const auto unfit = check(wire::native_command(command_.code));
     Result result = unfit ? Result(*unfit) : dispatch();
     if (const auto& error = tx_.error()) {
       return client_error(*error);
@@ -255,8 +191,9 @@ class Execution {
     }
   }
 
-  std::optional<Error> check(const Needs& needs) const {
-    if (command_.args.size() < needs.args || (needs.pairs && command_.args.size() % 2 != 0)) {
+  std::optional<Error> check(const wire::NativeCommand& needs) const {
+    if (command_.args.size() < needs.min_args ||
+        (needs.has(wire::NativeCommand::pairs) && command_.args.size() % 2 != 0)) {
       return bad_request("wrong number of arguments");
     }
     if (needs.type != ObjectType::none && !object_.is(needs.type)) {

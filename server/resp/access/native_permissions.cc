@@ -16,118 +16,12 @@ namespace {
 
 using wire::CommandCode;
 
-struct NeededPermission {
-  std::string_view command;
-  std::optional<KeyUse> use_of_all_keys = {};  // nullopt: it needs only the key that it names
-};
-
-NeededPermission permission_for(CommandCode code) {
-  switch (code) {
-    case CommandCode::get:
-    case CommandCode::flag_get:
-    case CommandCode::mv_get:
-      return {"get"};
-    case CommandCode::set:
-    case CommandCode::flag_enable:
-    case CommandCode::flag_disable:
-    case CommandCode::mv_set:
-      return {"set"};
-    case CommandCode::incr:
-      return {"incrby"};
-    case CommandCode::del:
-      return {"del"};
-    case CommandCode::exists:
-      return {"exists"};
-    case CommandCode::type:
-      return {"type"};
-    case CommandCode::expire:
-      return {"pexpire"};
-    case CommandCode::set_add:
-      return {"sadd"};
-    case CommandCode::set_remove:
-      return {"srem"};
-    case CommandCode::set_has:
-      return {"sismember"};
-    case CommandCode::set_members:
-      return {"smembers"};
-    case CommandCode::set_size:
-      return {"scard"};
-    case CommandCode::rw_set_add:
-      return {"crdt.rwadd"};
-    case CommandCode::rw_set_remove:
-      return {"crdt.rwrem"};
-    case CommandCode::rw_set_has:
-      return {"crdt.rwismember"};
-    case CommandCode::rw_set_members:
-      return {"crdt.rwmembers"};
-    case CommandCode::rw_set_size:
-      return {"crdt.rwcard"};
-    case CommandCode::dw_flag_enable:
-      return {"crdt.dwenable"};
-    case CommandCode::dw_flag_disable:
-      return {"crdt.dwdisable"};
-    case CommandCode::dw_flag_get:
-      return {"crdt.dwget"};
-    case CommandCode::hash_set:
-      return {"hset"};
-    case CommandCode::hash_get:
-      return {"hget"};
-    case CommandCode::hash_del:
-      return {"hdel"};
-    case CommandCode::hash_get_all:
-      return {"hgetall"};
-    case CommandCode::hash_incr:
-      return {"hincrby"};
-    case CommandCode::hash_size:
-      return {"hlen"};
-    case CommandCode::json_set:
-      return {"json.set"};
-    case CommandCode::json_get:
-      return {"json.get"};
-    case CommandCode::zset_add:
-      return {"zadd"};
-    case CommandCode::list_push:
-      return {"rpush"};
-    case CommandCode::stream_put:
-      return {"xadd"};
-    case CommandCode::scan:
-      return {"scan"};
-    case CommandCode::export_:
-    case CommandCode::backup:
-      return {"dump", KeyUse{.reads = true}};
-    case CommandCode::restore:
-    case CommandCode::begin_restore:
-      return {"restore"};
-    case CommandCode::why:
-      return {"crdt.why"};
-    case CommandCode::explain:
-      return {"crdt.explain"};
-    case CommandCode::conflicts:
-      return {"crdt.conflicts", KeyUse{.reads = true}};
-    case CommandCode::status:
-    case CommandCode::verify:
-      return {status_command};
-    case CommandCode::partition:
-    case CommandCode::heal:
-      return {"debug"};
-    case CommandCode::forget:
-    case CommandCode::repair:
-    case CommandCode::raise_format:
-    case CommandCode::strong:
-    case CommandCode::shard:
-      return {"replicaof"};
-    case CommandCode::taken:
-    case CommandCode::salvage:
-    case CommandCode::adopt:
-      return {"replicaof", KeyUse{.reads = true, .writes = true}};
-    case CommandCode::pipeline:  // its session checks the commands
-    case CommandCode::shard_routes:
-      return {"hello"};  // every user may run it
-    case CommandCode::redis:
-    case CommandCode::redis_read:
-      break;  // its words name the command
+// nullopt: the command needs only the key that it names.
+std::optional<KeyUse> needed_use_of_all_keys(const wire::NativeCommand& command) {
+  if (!command.has(wire::NativeCommand::reads_all_keys)) {
+    return std::nullopt;
   }
-  return {};
+  return KeyUse{.reads = true, .writes = command.has(wire::NativeCommand::writes_all_keys)};
 }
 
 wire::Error no_permission(const User& user, const std::string& what) {
@@ -206,10 +100,11 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
     if (auto refused = refusal_of_database(user, command)) {
       return refused;
     }
-    const NeededPermission needed = permission_for(command.code);
+    const wire::NativeCommand& row = wire::native_command(command.code);
+    const std::optional<KeyUse> needed_use = needed_use_of_all_keys(row);
     std::vector<std::string_view> args;
     const CommandInfo* info = nullptr;
-    if (needed.command.empty()) {
+    if (row.permission.empty()) {
       args.assign(command.args.begin(), command.args.end());
       info = args.empty() ? nullptr : find_command(args[0]);
       if (info != nullptr && !info->subcommands.empty() && args.size() > 1) {
@@ -219,18 +114,18 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
         continue;  // the command is refused later, with its reason
       }
     } else {
-      info = find_command(needed.command);
-      args = {needed.command, command.key};
+      info = find_command(row.permission);
+      args = {row.permission, command.key};
     }
     const auto use_of_all_keys =
-        patterns_of_keys(*info, args).empty() ? needed.use_of_all_keys : KeyUse{.reads = true};
+        patterns_of_keys(*info, args).empty() ? needed_use : KeyUse{.reads = true};
     if (use_of_all_keys && !user.may_use_any_key(*info, *use_of_all_keys)) {
       return NativeRefusal{no_permission(user, "run " + upper_case(info->name) + " with all keys"),
                            "command", std::string(info->name)};
     }
     const bool has_key = command.code != CommandCode::begin_restore;
     if (auto refused = refusal_of(user, *info, args);
-        refused && !needed.use_of_all_keys && (has_key || refused->reason == "command")) {
+        refused && !needed_use && (has_key || refused->reason == "command")) {
       return refused;
     }
   }
@@ -258,7 +153,7 @@ std::string_view native_name(const wire::Request& request) {
     return "batch";
   }
   const wire::Command& command = request.commands.front();
-  const std::string_view name = permission_for(command.code).command;
+  const std::string_view name = wire::native_command(command.code).permission;
   if (!name.empty()) {
     return name;
   }

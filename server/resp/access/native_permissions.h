@@ -33,7 +33,8 @@ void note_denial(Server& server, std::string_view reason, std::string object, st
 [[nodiscard]] std::string_view native_name(const wire::Request& request);
 
 // The permission to see the state of the node: `kvctl status`, /health and /metrics.
-inline constexpr std::string_view status_command = "crdt.status";
+inline constexpr std::string_view status_command =
+    wire::native_command(wire::CommandCode::status).permission;
 [[nodiscard]] bool may_see_status(const User& user);
 // True if the user may read status, conflicts and all keys.
 [[nodiscard]] bool may_see_data(const User& user);
