@@ -315,7 +315,7 @@ bool append_counted(std::string& out, std::string_view stored, const TotalPart& 
 }
 
 Expected<CellValue> decode_stored(CellKind kind, std::string_view bytes,
-                                                    const OriginTable& origins) {
+                                  const OriginTable& origins) {
   return StoredDecoder(bytes, origins).decode(kind);
 }
 

@@ -12,11 +12,11 @@
 #include <variant>
 #include <vector>
 
+#include "common/error.h"
 #include "crdt/allocated.h"
 #include "crdt/cell_key.h"
 #include "crdt/dotted_cell.h"
 #include "crdt/origin_totals.h"
-#include "common/error.h"
 
 namespace starling {
 
@@ -68,9 +68,8 @@ using SiblingHead = std::array<char, 40>;
 [[nodiscard]] std::string_view encode_head(SiblingHead& out, CellKind kind,
                                            const SiblingView& sibling, const OriginTable& origins);
 // Bytes that do not decode are an error, never an absent cell (R3.8).
-[[nodiscard]] Expected<CellValue> decode_stored(CellKind kind,
-                                                                  std::string_view bytes,
-                                                                  const OriginTable& origins);
+[[nodiscard]] Expected<CellValue> decode_stored(CellKind kind, std::string_view bytes,
+                                                const OriginTable& origins);
 
 // The payload of a stored register with exactly one sibling, which is the usual case. The result is
 // a view into `stored`. nullopt for any other cell.

@@ -206,7 +206,7 @@ PartRun run_part(const Part& part, const Context& context, const AllOptions& opt
   PartRun run = attempt();
   if (run.busy_percent > options.max_busy_percent) {
     print_progress(fmt::format("other programs used {:.0f} % of the processors, so `{}` runs again",
-                             run.busy_percent, name));
+                               run.busy_percent, name));
     run = attempt();
   }
   check_quiet(run.busy_percent, options, "during both runs of `" + name + "`");

@@ -29,10 +29,9 @@ struct KeyAccess {
   unsigned writes_of_four;
 };
 // Reads come first, because writes leave compactions behind.
-constexpr std::array key_accesses{KeyAccess{"GET, uniform", false, 0},
-                                  KeyAccess{"GET, Zipf", true, 0},
-                                  KeyAccess{"1 SET to 3 GETs, uniform", false, 1},
-                                  KeyAccess{"1 SET to 3 GETs, Zipf", true, 1}};
+constexpr std::array key_accesses{
+    KeyAccess{"GET, uniform", false, 0}, KeyAccess{"GET, Zipf", true, 0},
+    KeyAccess{"1 SET to 3 GETs, uniform", false, 1}, KeyAccess{"1 SET to 3 GETs, Zipf", true, 1}};
 using FiguresByAccess = std::array<Figures, key_accesses.size()>;
 
 // Draws rank r with a probability near r^-0.99, by inverting the integral of that function. The
@@ -152,8 +151,8 @@ Report compare_beyond_memory(const Context& context, const BeyondMemoryOptions& 
 
 Subcommand add_beyond_memory(CLI::App& app) {
   auto options = std::make_shared<BeyondMemoryOptions>();
-  CLI::App* beyond = app.add_subcommand(
-      "beyond-memory", "Compares kvd with Kvrocks, with more data than memory.");
+  CLI::App* beyond =
+      app.add_subcommand("beyond-memory", "Compares kvd with Kvrocks, with more data than memory.");
   add_sustained_options(beyond, options->sustained);
   beyond->add_option("--memory", options->memory_mib, "Of kvd, in MiB")
       ->check(CLI::Range(32, 1 << 20))

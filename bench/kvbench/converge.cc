@@ -121,7 +121,7 @@ void measure_visibility(const Context& context, const ConvergeOptions& options, 
                           std::to_string(latency.quantile(0.99)),
                           std::to_string(latency.quantile(0.999)), std::to_string(latency.max())});
     print_progress(fmt::format("visible, {}: p50 {} µs, p99 {} µs", name, latency.quantile(0.5),
-                             latency.quantile(0.99)));
+                               latency.quantile(0.99)));
   };
   (void)visibility(cluster, options.samples / 10 + 1, "warm-up:");
   const Histogram idle = visibility(cluster, options.samples, "idle:");
@@ -194,7 +194,7 @@ void measure_heal(const Context& context, const ConvergeOptions& options, Report
     overhead.push_back((cluster.usage().sent_bytes - sent) / payload);
     duplicates.push_back(cluster.node(1).metric("starling_duplicates_dropped_total") - dropped);
     print_progress(fmt::format("heal: {:.0f} ops/s, {:.2f} x the payload", per_second.back(),
-                             overhead.back()));
+                               overhead.back()));
   }
   report.results["heal"] = {{"ops", options.heal_ops},
                             {"rounds", options.rounds},
@@ -251,7 +251,7 @@ ReplicaCost replica_cost(const Context& context, const ConvergeOptions& options,
     accepting.add(single, all[0]);
     peers_us.push_back(all[1] + all[2]);
     print_progress(fmt::format("cpu: alone {:.1f} µs/op, with two peers {:.1f}, the peers {:.1f}",
-                             single, all[0], all[1] + all[2]));
+                               single, all[0], all[1] + all[2]));
   }
   return {accepting.contrast(), mean_of(peers_us)};
 }

@@ -117,7 +117,7 @@ class Looks {
     plot_.lines[0].points.emplace_back(count, size.state_mb);
     plot_.lines[1].points.emplace_back(count, size.memory_mb);
     print_progress(fmt::format("{}: {}: state {:.1f} MB, log {:.1f} MB, memory {:.1f} MB",
-                             table_.title, when, size.state_mb, size.log_mb, size.memory_mb));
+                               table_.title, when, size.state_mb, size.log_mb, size.memory_mb));
   }
   void finish(Report& report) {
     report.tables.push_back(std::move(table_));

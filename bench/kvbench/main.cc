@@ -174,11 +174,11 @@ int run(int argc, char** argv) {
   CLI::App* load = add_load(app, load_options);
   add_format(load, output);
   const std::vector<Subcommand> subcommands{
-      add_patterns(app), add_beyond_memory(app), add_counts(app),    add_all(app),       add_redis(app),
-      add_converge(app),  add_sets(app),      add_memory(app),    add_start(app),
-      add_footprint(app), add_reconcile(app), add_leftovers(app), add_overload(app),
-      add_slow_node(app), add_scale(app),     add_cold(app),      add_threads(app),
-      add_strong(app),    add_train(app)};
+      add_patterns(app), add_beyond_memory(app), add_counts(app),    add_all(app),
+      add_redis(app),    add_converge(app),      add_sets(app),      add_memory(app),
+      add_start(app),    add_footprint(app),     add_reconcile(app), add_leftovers(app),
+      add_overload(app), add_slow_node(app),     add_scale(app),     add_cold(app),
+      add_threads(app),  add_strong(app),        add_train(app)};
   for (const Subcommand& subcommand : subcommands) {
     add_common(subcommand.app, output, places, kvd_flags);
   }

@@ -97,8 +97,8 @@ class OverloadMeasurement {
                                 .warm_up_seconds = options_.warm_up_seconds},
                                next);
     print_progress(fmt::format("{:.0f} sent per second: {:.0f} served, p99 {} µs, {:.1f} % refused",
-                             rate, run.goodput(), run.report.latency_us.quantile(0.99),
-                             run.refused_percent()));
+                               rate, run.goodput(), run.report.latency_us.quantile(0.99),
+                               run.refused_percent()));
     return run;
   }
 

@@ -38,8 +38,7 @@ struct PatternCost {
 };
 constexpr std::array pattern_costs{
     PatternCost{"throughput", "throughput", &Figures::per_second, true},
-    PatternCost{"cpu", "CPU", &Figures::cpu_us_per_op},
-    PatternCost{"p99", "p99", &Figures::p99_us},
+    PatternCost{"cpu", "CPU", &Figures::cpu_us_per_op}, PatternCost{"p99", "p99", &Figures::p99_us},
     PatternCost{"memory", "memory", &Figures::resident_bytes}};
 
 struct PatternResult {
@@ -92,8 +91,8 @@ std::vector<Figures> measure_pattern(const Context& context, const PatternOption
 
 // Compares one build with the first `peers` peers. The table has multiples, which read without a
 // legend. The JSON has advantages, under the key `against`.
-Table compare_build(const std::vector<PatternResult>& results, std::size_t build,
-                    std::size_t peers, const std::string& against, Json& json) {
+Table compare_build(const std::vector<PatternResult>& results, std::size_t build, std::size_t peers,
+                    const std::string& against, Json& json) {
   Table table{.title = {}, .columns = {"pattern"}, .rows = {}};
   for (const PatternResult& result : results) {
     table.rows.push_back({result.name});
@@ -163,7 +162,8 @@ Report compare_patterns(const Context& context, const PatternOptions& options) {
     const auto all = measure_pattern(context, options, programs, pattern_named(name, options.keys));
     results.push_back(
         {name, {all.begin(), all.begin() + builds}, {all.begin() + builds, all.end()}});
-    print_progress(fmt::format("{}: kvd answers {:.0f} commands a second", name, all[0].per_second));
+    print_progress(
+        fmt::format("{}: kvd answers {:.0f} commands a second", name, all[0].per_second));
   }
   std::vector<std::string> names(programs.size());
   std::ranges::transform(programs, names.begin(), &ServerOptions::name);

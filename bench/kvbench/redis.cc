@@ -373,7 +373,7 @@ class Comparison {
       RespConnection connection = RespConnection::open(server->port());
       if (!has_command(connection, workload.command)) {
         print_progress(fmt::format("{}: skipped, {} does not have it", workload.command,
-                                 server->options().name));
+                                   server->options().name));
         skipped_.push_back(workload.command);
         return;
       }
@@ -392,7 +392,7 @@ class Comparison {
       const Cell& cell =
           cells_.emplace_back(measure(options_, workload, mode, value_bytes, servers));
       print_progress(fmt::format("{}: throughput {:.2f}, CPU {:.2f} of Redis", cell.name,
-                               cell.throughput.median, cell.cpu_ratio()));
+                                 cell.throughput.median, cell.cpu_ratio()));
     }
   }
 

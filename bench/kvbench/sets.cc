@@ -225,8 +225,8 @@ Subcommand add_sets(CLI::App& app) {
             for (const std::uint64_t size : options->sizes) {
               results.push_back(SizeRun(context, *options, size).run());
               print_progress(fmt::format("{} elements: add {:.2f} µs, remote {:.2f} µs", size,
-                                       median_of(results.back().add.here_us),
-                                       median_of(results.back().add.remote_us)));
+                                         median_of(results.back().add.here_us),
+                                         median_of(results.back().add.remote_us)));
             }
             return sets_report(*options, results);
           }};

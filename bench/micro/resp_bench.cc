@@ -14,9 +14,9 @@
 
 #include "bench/kvbench/workloads.h"
 #include "bench/micro/forgetful_store.h"
+#include "common/error.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
-#include "common/error.h"
 
 namespace starling::bench {
 namespace {

@@ -86,14 +86,14 @@ class Engine : public std::enable_shared_from_this<Engine> {
     std::size_t bytes = 0;
     bool writes = false;
     bool retry_elsewhere = false;
-    bool keeps_session = true;          // it carries the token
-    bool sent = false;                  // on the current connection
-    bool delayed = false;               // the call is sent again when its alarm fires
-    bool was_sent = false;              // to any node
-    bool retry_is_paid = false;         // the retry budget covers the next attempt
-    std::optional<std::uint64_t> home;  // the node that may have applied the write
-    std::optional<Error> refusal;       // the latest one of a node that asked for a retry
-    std::optional<shard::Slot> slot;    // of its keys, if a node has named it
+    bool keeps_session = true;              // it carries the token
+    bool sent = false;                      // on the current connection
+    bool delayed = false;                   // the call is sent again when its alarm fires
+    bool was_sent = false;                  // to any node
+    bool retry_is_paid = false;             // the retry budget covers the next attempt
+    std::optional<std::uint64_t> home;      // the node that may have applied the write
+    std::optional<Error> refusal;           // the latest one of a node that asked for a retry
+    std::optional<shard::Slot> slot;        // of its keys, if a node has named it
     std::optional<shard::Slot> moved_slot;  // that the latest redirection has named
     unsigned redirections = 0;
     bool is_internal = false;   // the library asks this very shard

@@ -234,7 +234,7 @@ Expected<Issued> issue(const Issued& authority, const Request& request) {
 }
 
 Expected<std::string> to_pkcs12(const Issued& issued, const std::string& name,
-                                                  const std::string& password) {
+                                const std::string& password) {
   const std::vector<X509Owner> certificates = read_x509s(issued.certificate);
   const KeyOwner key(
       PEM_read_bio_PrivateKey(read_from(issued.key).get(), nullptr, nullptr, nullptr));

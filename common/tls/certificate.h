@@ -20,8 +20,7 @@ struct Certificate {
 };
 
 // The certificates in a PEM text, in their order. The error is a sentence about the text.
-[[nodiscard]] Expected<std::vector<Certificate>> read_certificates(
-    std::string_view pem);
+[[nodiscard]] Expected<std::vector<Certificate>> read_certificates(std::string_view pem);
 
 // Appends the intermediate certificates from `authorities` that the chain in a PEM text lacks.
 [[nodiscard]] std::string complete_chain(std::string chain, std::string_view authorities);
@@ -37,8 +36,7 @@ struct Issued {
   std::string key;
 };
 
-[[nodiscard]] Expected<Issued> make_authority(const std::string& name,
-                                                                std::chrono::days life);
+[[nodiscard]] Expected<Issued> make_authority(const std::string& name, std::chrono::days life);
 
 struct Request {
   std::string name;                  // of the subject
@@ -47,12 +45,10 @@ struct Request {
 };
 // The certificate is good for clients and for servers. `authority` has the certificate and the key
 // of the authority.
-[[nodiscard]] Expected<Issued> issue(const Issued& authority,
-                                                       const Request& request);
+[[nodiscard]] Expected<Issued> issue(const Issued& authority, const Request& request);
 
 // A certificate with its key in the format that browsers import (PKCS #12), encrypted.
-[[nodiscard]] Expected<std::string> to_pkcs12(const Issued& issued,
-                                                                const std::string& name,
-                                                                const std::string& password);
+[[nodiscard]] Expected<std::string> to_pkcs12(const Issued& issued, const std::string& name,
+                                              const std::string& password);
 
 }  // namespace starling::tls

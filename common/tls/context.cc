@@ -179,7 +179,7 @@ void apply(SSL_CTX* context, const Rules& rules) {
 }  // namespace
 
 Expected<Pems> read_pems(const std::string& certificate, const std::string& key,
-                                           const std::string& authority) {
+                         const std::string& authority) {
   Pems pems;
   for (const auto& [path, text] :
        {std::pair{&certificate, &pems.certificate}, std::pair{&key, &pems.key},

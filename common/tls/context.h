@@ -22,9 +22,8 @@ struct Pems {
 };
 
 // Reads the three files. An empty path gives an empty text. The error names the file.
-[[nodiscard]] Expected<Pems> read_pems(const std::string& certificate,
-                                                         const std::string& key,
-                                                         const std::string& authority);
+[[nodiscard]] Expected<Pems> read_pems(const std::string& certificate, const std::string& key,
+                                       const std::string& authority);
 
 enum class Ask : std::uint8_t { never, optional, required };
 
@@ -48,8 +47,7 @@ struct Verification {
 class Context {
  public:
   // The error is a sentence that names the wrong part.
-  [[nodiscard]] static Expected<Context> make(const Pems& pems,
-                                                                const Rules& rules);
+  [[nodiscard]] static Expected<Context> make(const Pems& pems, const Rules& rules);
 
   // Checks a chain in PEM form as a handshake would if the other end showed it in this role.
   [[nodiscard]] Verification verify(std::string_view chain, Role role) const;

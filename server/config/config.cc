@@ -429,8 +429,7 @@ std::expected<GivenValues, Farewell> read_command_line(std::vector<std::string> 
 
 }  // namespace
 
-Expected<std::uint64_t> parse_size(std::string_view text, std::uint64_t min,
-                                                     std::uint64_t max) {
+Expected<std::uint64_t> parse_size(std::string_view text, std::uint64_t min, std::uint64_t max) {
   const std::string range = "allowed: " + size_text(min) + " to " + size_text(max);
   std::uint64_t number = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
@@ -545,8 +544,8 @@ Expected<Config> configure(GivenValues given, const Host& host) {
   return config;
 }
 
-Expected<Config> configure(const std::vector<std::string>& args,
-                                             GivenValues of_file, const Host& host) {
+Expected<Config> configure(const std::vector<std::string>& args, GivenValues of_file,
+                           const Host& host) {
   GivenValues given = read_command_line(args).value_or(GivenValues());
   given.erase("--config");
   given.merge(of_file);  // flags win

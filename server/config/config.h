@@ -11,13 +11,13 @@
 #include <string_view>
 #include <vector>
 
+#include "common/error.h"
 #include "common/tls/context.h"
 #include "server/config/address.h"
 #include "server/config/flags.h"
 #include "server/config/url.h"
 #include "server/replica/base/config.h"
 #include "server/resp/settings.h"
-#include "common/error.h"
 
 namespace starling {
 
@@ -112,8 +112,8 @@ struct Farewell {
 // of the wrong value.
 [[nodiscard]] Expected<Config> configure(GivenValues given, const Host& host);
 // The same for a valid command line, if its file had these values.
-[[nodiscard]] Expected<Config> configure(const std::vector<std::string>& args,
-                                                           GivenValues of_file, const Host& host);
+[[nodiscard]] Expected<Config> configure(const std::vector<std::string>& args, GivenValues of_file,
+                                         const Host& host);
 
 // For --check-config: returns the first problem of the files that a configuration names.
 using CheckFiles = std::optional<std::string> (*)(const Config&);
@@ -124,9 +124,8 @@ using CheckFiles = std::optional<std::string> (*)(const Config&);
                                                                  CheckFiles check_files = nullptr);
 
 // "64M", "64m", "64MiB", "64MB" and "67108864" are the same. The error gives the allowed range.
-[[nodiscard]] Expected<std::uint64_t> parse_size(std::string_view text,
-                                                                   std::uint64_t min,
-                                                                   std::uint64_t max);
+[[nodiscard]] Expected<std::uint64_t> parse_size(std::string_view text, std::uint64_t min,
+                                                 std::uint64_t max);
 [[nodiscard]] std::string size_text(std::uint64_t bytes);
 
 }  // namespace starling

@@ -71,8 +71,7 @@ std::string wanted(const Flag& flag) {
 
 }  // namespace
 
-Expected<GivenValues> parse_config_text(std::string_view text,
-                                                          const std::string& path) {
+Expected<GivenValues> parse_config_text(std::string_view text, const std::string& path) {
   const auto at = [&](const toml::source_region& region) {
     return path + ", line " + std::to_string(region.begin.line) + ": ";
   };

@@ -8,8 +8,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/config/flags.h"
 #include "common/error.h"
+#include "server/config/flags.h"
 
 namespace starling {
 
@@ -17,6 +17,6 @@ namespace starling {
 [[nodiscard]] Expected<GivenValues> read_config_file(const std::string& path);
 // `path` is only for the places of values and errors.
 [[nodiscard]] Expected<GivenValues> parse_config_text(std::string_view text,
-                                                                        const std::string& path);
+                                                      const std::string& path);
 
 }  // namespace starling

@@ -104,7 +104,7 @@ std::string rewritten_config(std::string_view text, const GivenValues& changes) 
 }
 
 Expected<void> rewrite_config_file(const Config& config, const Host& host,
-                                                     const GivenValues& changes) {
+                                   const GivenValues& changes) {
   const std::string& path = config.file;
   const auto failed = [&](const std::string& what) {
     return errors::invalid("the file " + path + " " + what);

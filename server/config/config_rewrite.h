@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
+#include "common/error.h"
 #include "server/config/config.h"
 #include "server/config/flags.h"
-#include "common/error.h"
 
 namespace starling {
 
@@ -17,8 +17,7 @@ namespace starling {
 
 // The error is a sentence. The file is replaced as a whole by one with which kvd can start, or
 // stays as it was.
-[[nodiscard]] Expected<void> rewrite_config_file(const Config& config,
-                                                                   const Host& host,
-                                                                   const GivenValues& changes);
+[[nodiscard]] Expected<void> rewrite_config_file(const Config& config, const Host& host,
+                                                 const GivenValues& changes);
 
 }  // namespace starling

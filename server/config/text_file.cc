@@ -16,8 +16,7 @@
 
 namespace starling {
 
-Expected<std::string> read_text_file(const std::string& path,
-                                                       std::size_t max_mib) {
+Expected<std::string> read_text_file(const std::string& path, std::size_t max_mib) {
   const auto failed = [] {
     return errors::system("cannot be read: " + std::generic_category().message(errno));
   };
@@ -45,7 +44,7 @@ Expected<std::string> read_text_file(const std::string& path,
 }
 
 Expected<void> replace_text_file(const std::string& path, std::string_view text,
-                                                   std::optional<mode_t> mode) {
+                                 std::optional<mode_t> mode) {
   std::error_code is_missing;
   const std::filesystem::path target = std::filesystem::canonical(path, is_missing);
   const std::string real = is_missing ? path : target.string();
@@ -54,7 +53,7 @@ Expected<void> replace_text_file(const std::string& path, std::string_view text,
       AtomicFile::create(real, real + "." + std::to_string(std::random_device()()) + ".tmp", 0600);
   if (!file) {
     return errors::system("cannot be written; kvd needs permission to write in its directory: " +
-                           file.error().message());
+                          file.error().message());
   }
   if (struct stat old{}; ::stat(real.c_str(), &old) == 0) {
     // The packaged service is not root, and its filter of system calls ends it at fchown.

@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "server/config/address.h"
 #include "common/error.h"
+#include "server/config/address.h"
 
 namespace starling::http {
 

@@ -223,10 +223,9 @@ void AdminServer::set_tls(HttpTls tls) {
   impl_->wake();
 }
 
-Expected<std::unique_ptr<AdminServer>> AdminServer::open(net::ListenSocket socket,
-                                                                           Options options,
-                                                                           StatusBoard& board,
-                                                                           Rejections& rejections) {
+Expected<std::unique_ptr<AdminServer>> AdminServer::open(net::ListenSocket socket, Options options,
+                                                         StatusBoard& board,
+                                                         Rejections& rejections) {
   auto impl = std::make_unique<Impl>(std::move(options), board, rejections);
   TRY(impl->start(std::move(socket)));
   return std::unique_ptr<AdminServer>(new AdminServer(std::move(impl)));

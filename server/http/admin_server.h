@@ -7,13 +7,13 @@
 #include <optional>
 #include <string>
 
+#include "common/error.h"
 #include "server/http/admin_query.h"
 #include "server/http/http_tls.h"
 #include "server/http/page_access.h"
 #include "server/net/listen_socket.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
-#include "common/error.h"
 
 namespace starling::http {
 
@@ -31,8 +31,10 @@ class AdminServer {
     std::optional<HttpTls> tls{};  // empty: without TLS
   };
 
-  [[nodiscard]] static Expected<std::unique_ptr<AdminServer>> open(
-      net::ListenSocket socket, Options options, StatusBoard& board, Rejections& rejections);
+  [[nodiscard]] static Expected<std::unique_ptr<AdminServer>> open(net::ListenSocket socket,
+                                                                   Options options,
+                                                                   StatusBoard& board,
+                                                                   Rejections& rejections);
   AdminServer(const AdminServer&) = delete;
   AdminServer& operator=(const AdminServer&) = delete;
   ~AdminServer();

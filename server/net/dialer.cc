@@ -71,7 +71,7 @@ class Attempt : public ConnectionHandler, public std::enable_shared_from_this<At
       return;
     }
     end(errors::unavailable("the TLS handshake failed: it " +
-                        (why.empty() ? "closed the connection" : why)));
+                            (why.empty() ? "closed the connection" : why)));
   }
 
   void end(Dialed result) {

@@ -15,10 +15,10 @@
 #include <asio/io_context.hpp>
 #include <asio/ip/tcp.hpp>
 
+#include "common/error.h"
 #include "server/config/address.h"
 #include "server/net/tcp_connection.h"
 #include "server/net/tls_connection.h"
-#include "common/error.h"
 
 namespace starling::net {
 

@@ -56,8 +56,7 @@ ListenSocket::~ListenSocket() {
 
 int ListenSocket::release() { return std::exchange(fd_, -1); }
 
-Expected<ListenSocket> listen_on(const Address& address,
-                                                   const std::string& flag) {
+Expected<ListenSocket> listen_on(const Address& address, const std::string& flag) {
   const std::string where = flag + " " + to_string(address);
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
@@ -68,13 +67,13 @@ Expected<ListenSocket> listen_on(const Address& address,
       getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
   if (resolved != 0) {
     return errors::system(where + ": the host name is not known here (" + gai_strerror(resolved) +
-                           "); write an IP address of this host");
+                          "); write an IP address of this host");
   }
   const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, &freeaddrinfo);
   const auto failed = [&](const char* doing) {
     const int error = errno;
     return errors::system(where + ": " + doing + ": " + std::strerror(error) + "; " +
-                           advice(error));
+                          advice(error));
   };
   const int fd = ::socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
   if (fd < 0) {
@@ -113,9 +112,9 @@ Expected<ListenSocket> listen_on_path(const std::string& path, unsigned mode) {
       ::chmod(path.c_str(), mode) != 0 || ::listen(listening.fd(), SOMAXCONN) != 0) {
     const int error = errno;
     return errors::system("--unixsocket " + path + ": " + std::strerror(error) +
-                           (error == EADDRINUSE
-                                ? "; another process listens there, or it is no socket"
-                                : "; its directory must exist, and be writable for kvd"));
+                          (error == EADDRINUSE
+                               ? "; another process listens there, or it is no socket"
+                               : "; its directory must exist, and be writable for kvd"));
   }
   return listening;
 }

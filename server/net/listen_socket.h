@@ -3,8 +3,8 @@
 
 #include <string>
 
-#include "server/config/address.h"
 #include "common/error.h"
+#include "server/config/address.h"
 
 namespace starling::net {
 
@@ -32,10 +32,8 @@ class ListenSocket {
 
 // `flag` is the command-line flag of this address. The error names the flag, the address and the
 // likely cause.
-[[nodiscard]] Expected<ListenSocket> listen_on(const Address& address,
-                                                                 const std::string& flag);
+[[nodiscard]] Expected<ListenSocket> listen_on(const Address& address, const std::string& flag);
 // Creates a Unix socket with these permissions. It replaces only a socket at which nobody listens.
-[[nodiscard]] Expected<ListenSocket> listen_on_path(const std::string& path,
-                                                                      unsigned mode);
+[[nodiscard]] Expected<ListenSocket> listen_on_path(const std::string& path, unsigned mode);
 
 }  // namespace starling::net

@@ -119,15 +119,15 @@ void Listeners::accept_clients() {
 
 void Listeners::dial(const replica::Dial& dial) {
   net::DialTls tls{&node_.events.tls, node_.tls ? node_.tls->rules().peer : nullptr};
-  node_.events.dialer.dial(dial.address, std::move(tls),
-                           [this, id = dial.dial](net::Dialed dialed) {
-                             if (dialed && !is_draining_) {
-                               peers_.dialed(id, std::move(*dialed));
-                             } else {
-                               ++node_.counters.peer_dials_failed;
-                               driver_.step(replica::DialFailed{id, dialed ? "" : dialed.error().message});
-                             }
-                           });
+  node_.events.dialer.dial(
+      dial.address, std::move(tls), [this, id = dial.dial](net::Dialed dialed) {
+        if (dialed && !is_draining_) {
+          peers_.dialed(id, std::move(*dialed));
+        } else {
+          ++node_.counters.peer_dials_failed;
+          driver_.step(replica::DialFailed{id, dialed ? "" : dialed.error().message});
+        }
+      });
 }
 
 void Listeners::flush() {

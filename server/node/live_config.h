@@ -6,11 +6,11 @@
 #include <string>
 #include <utility>
 
+#include "common/error.h"
 #include "server/config/config.h"
 #include "server/resp/backend.h"
 #include "server/runtime/host.h"
 #include "server/telemetry/log.h"
-#include "common/error.h"
 
 namespace starling {
 

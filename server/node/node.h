@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "common/error.h"
 #include "server/config/config.h"
 #include "server/telemetry/log.h"
-#include "common/error.h"
 
 namespace starling {
 
@@ -23,8 +23,7 @@ class Node {
  public:
   // Opens the listening sockets and the data directory, and recovers the data. The error names the
   // problem, its place, the likely cause and a remedy. After an error nothing stays open.
-  [[nodiscard]] static Expected<std::unique_ptr<Node>> open(Config config,
-                                                                              Log& log);
+  [[nodiscard]] static Expected<std::unique_ptr<Node>> open(Config config, Log& log);
   Node(const Node&) = delete;
   Node& operator=(const Node&) = delete;
   ~Node();

@@ -12,6 +12,7 @@
 
 #include <asio/steady_timer.hpp>
 
+#include "common/error.h"
 #include "server/node/eviction_periods.h"
 #include "server/node/load_sampler.h"
 #include "server/node/resources.h"
@@ -20,7 +21,6 @@
 #include "server/runtime/driver.h"
 #include "server/runtime/fetcher.h"
 #include "server/security/user_files.h"
-#include "common/error.h"
 
 namespace starling {
 

@@ -17,8 +17,8 @@ Expected<void> NodeResources::open() {
 Expected<void> NodeResources::check_file_limit() {
   if (open_files_limit < fewest_open_files) {
     return errors::conflict("the limit of open files is " + std::to_string(open_files_limit) +
-                           ", and a node needs at least " + std::to_string(fewest_open_files) +
-                           "; raise it with `ulimit -n`, or LimitNOFILE of systemd");
+                            ", and a node needs at least " + std::to_string(fewest_open_files) +
+                            "; raise it with `ulimit -n`, or LimitNOFILE of systemd");
   }
   const FileBudget files = file_budget();
   if (files.clients < config.max_clients) {

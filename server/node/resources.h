@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "common/error.h"
 #include "server/http/admin_server.h"
 #include "server/node/event_loop.h"
 #include "server/node/live_config.h"
@@ -17,7 +18,6 @@
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
 #include "storage/rocksdb/rocksdb_store.h"
-#include "common/error.h"
 
 namespace starling {
 

@@ -6,12 +6,12 @@
 #include <optional>
 #include <string>
 
+#include "common/error.h"
 #include "server/config/config.h"
 #include "server/net/listen_socket.h"
 #include "server/net/tls_loop.h"
 #include "server/replica/base/config.h"
 #include "server/resp/backend.h"
-#include "common/error.h"
 
 namespace starling {
 

@@ -41,7 +41,8 @@ void Startup::resume() {
 bool Startup::create_users() {
   const auto state = first_users_->resume();
   if (!state) {
-    node_.log.error("the users that the flags ask for cannot be made", {{"error", state.error().message}});
+    node_.log.error("the users that the flags ask for cannot be made",
+                    {{"error", state.error().message}});
     ::_exit(exit_failed);
   }
   if (*state == FirstUsers::State::done) {

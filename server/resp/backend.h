@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "server/replica/replica.h"
 #include "common/error.h"
+#include "server/replica/replica.h"
 
 namespace starling::resp {
 

@@ -335,8 +335,7 @@ bool RedisParameters::takes_values(std::string_view name) {
   return find(harmless, name) != nullptr;
 }
 
-Expected<std::string> RedisParameters::check(std::string_view name,
-                                                               std::string_view value) {
+Expected<std::string> RedisParameters::check(std::string_view name, std::string_view value) {
   const Domain& domain = find(harmless, name)->domain;
   switch (domain.kind) {
     case Domain::Kind::choice:

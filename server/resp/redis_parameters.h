@@ -35,8 +35,7 @@ class RedisParameters {
   // True if the parameter takes other values. All others are fixed as long as the node runs.
   [[nodiscard]] static bool takes_values(std::string_view name);
   // Returns the value as CONFIG GET will show it, or why Redis refuses it. Requires takes_values.
-  [[nodiscard]] static Expected<std::string> check(std::string_view name,
-                                                                     std::string_view value);
+  [[nodiscard]] static Expected<std::string> check(std::string_view name, std::string_view value);
   // Requires that the parameter takes values.
   [[nodiscard]] std::string_view value(std::string_view name) const;
   // Requires that `check` accepts the value.

@@ -102,11 +102,11 @@ std::uint64_t ServiceReports::Report::lag_ms(std::uint64_t now_us) const {
   return std::min<std::uint64_t>(reported_lag_ms + silence_ms, INT64_MAX);
 }
 
-Expected<void> ServiceReports::note(Name name, Words fields,
-                                                      std::uint64_t now_us) {
+Expected<void> ServiceReports::note(Name name, Words fields, std::uint64_t now_us) {
   const auto known = reports_.find(name);
   if (known == reports_.end() && reports_.size() >= max_services) {
-    return errors::conflict("this node already knows 256 services; remove retired ones with CRDT.SERVICES FORGET");
+    return errors::conflict(
+        "this node already knows 256 services; remove retired ones with CRDT.SERVICES FORGET");
   }
   Report report{.arrived_us = now_us, .has_arrived = true};
   if (known != reports_.end()) {

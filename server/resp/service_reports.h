@@ -51,8 +51,7 @@ class ServiceReports {
   };
 
   // `fields` are names and values in turn. After an error nothing has changed.
-  [[nodiscard]] Expected<void> note(Name name, Words fields,
-                                                      std::uint64_t now_us);
+  [[nodiscard]] Expected<void> note(Name name, Words fields, std::uint64_t now_us);
   bool forget(const Name& name);
   [[nodiscard]] const std::map<Name, Report>& all() const { return reports_; }
 

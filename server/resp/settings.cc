@@ -93,7 +93,8 @@ Expected<void> check_memory(std::string_view name, std::string_view value) {
 
 Expected<void> check_policy(std::string_view name, const std::string& policy) {
   if (!replica::find_policy(policy)) {
-    return errors::invalid(failed(name, "argument(s) must be one of the following: " + replica::policy_list()));
+    return errors::invalid(
+        failed(name, "argument(s) must be one of the following: " + replica::policy_list()));
   }
   return {};
 }
@@ -128,8 +129,7 @@ bool add_bound_options(Server& server, const NewSettings& wanted, Backend::NewOp
   return waits;
 }
 
-Expected<void> check(std::string_view name, std::string_view value,
-                                       std::string_view now) {
+Expected<void> check(std::string_view name, std::string_view value, std::string_view now) {
   if (const NumberSetting* const range = find_number_setting(name)) {
     const auto number = parse_integer(value);
     if (!number) {
@@ -159,8 +159,8 @@ Expected<void> check(std::string_view name, std::string_view value,
     return {};
   }
   return errors::conflict(failed(name, "it is '" + std::string(now) +
-                                          "' as long as the node runs; " +
-                                          std::string(RedisParameters::reason(name))));
+                                           "' as long as the node runs; " +
+                                           std::string(RedisParameters::reason(name))));
 }
 
 }  // namespace

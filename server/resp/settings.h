@@ -40,7 +40,6 @@ struct NewSetting {
   std::string_view value;
 };
 using NewSettings = std::vector<NewSetting>;
-[[nodiscard]] Expected<void> change_settings(Server& server,
-                                                               const NewSettings& wanted);
+[[nodiscard]] Expected<void> change_settings(Server& server, const NewSettings& wanted);
 
 }  // namespace starling::resp

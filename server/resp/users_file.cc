@@ -12,8 +12,7 @@ namespace starling::resp {
 namespace {
 
 // The lines of a file of users, each as its words.
-Expected<std::vector<std::vector<std::string_view>>> lines_of_users(
-    std::string_view text) {
+Expected<std::vector<std::vector<std::string_view>>> lines_of_users(std::string_view text) {
   std::vector<std::vector<std::string_view>> lines;
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = std::min(text.find('\n'), text.size());
@@ -44,15 +43,14 @@ Expected<std::vector<std::vector<std::string_view>>> lines_of_users(
   return lines;
 }
 
-Expected<UserMap> users_in_lines(
-    const std::vector<std::vector<std::string_view>>& lines, const DigestOfPassword& digest_of,
-    const KeysOfUser& keys_of) {
+Expected<UserMap> users_in_lines(const std::vector<std::vector<std::string_view>>& lines,
+                                 const DigestOfPassword& digest_of, const KeysOfUser& keys_of) {
   UserMap users;
   for (const auto& line : lines) {
     const auto rules = join_selectors(std::span(line).subspan(2));
     if (!rules) {
-      return errors::invalid("Unmatched parenthesis in acl selector starting at '" + rules.error().message +
-                             "'.");
+      return errors::invalid("Unmatched parenthesis in acl selector starting at '" +
+                             rules.error().message + "'.");
     }
     User user{std::string(line[1])};
     for (const std::string& rule : *rules) {
@@ -70,9 +68,8 @@ Expected<UserMap> users_in_lines(
 
 }  // namespace
 
-Expected<UserMap> parse_users_file(std::string_view text,
-                                                     const DigestOfPassword& digest_of,
-                                                     const KeysOfUser& keys_of) {
+Expected<UserMap> parse_users_file(std::string_view text, const DigestOfPassword& digest_of,
+                                   const KeysOfUser& keys_of) {
   const auto lines = TRY(lines_of_users(without_utf8_mark(text)));
   return users_in_lines(lines, digest_of, keys_of);
 }

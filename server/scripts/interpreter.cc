@@ -176,8 +176,7 @@ class Interpreter::Impl {
     return function;
   }
 
-  Expected<std::vector<RegisteredFunction>> load_library(std::string_view code,
-                                                                           Host& host) {
+  Expected<std::vector<RegisteredFunction>> load_library(std::string_view code, Host& host) {
     const std::size_t used = memory();
     auto registered = register_functions(code, host);
     constexpr std::size_t much = 8U << 20U;
@@ -241,8 +240,7 @@ class Interpreter::Impl {
     running_.host = nullptr;
   }
 
-  Expected<std::vector<RegisteredFunction>> register_functions(
-      std::string_view code, Host& host) {
+  Expected<std::vector<RegisteredFunction>> register_functions(std::string_view code, Host& host) {
     const auto chunk = compile(code, "@user_function");
     if (!chunk) {
       return errors::prefixed("Error compiling function: ", chunk.error());
@@ -358,12 +356,11 @@ Interpreter::Interpreter(Sandbox kind, const Limits& limits, std::uint64_t rando
     : impl_(std::make_unique<Impl>(kind, limits, random_seed)) {}
 Interpreter::~Interpreter() = default;
 
-Expected<Interpreter::Function> Interpreter::compile(std::string_view code,
-                                                                       const char* chunk) {
+Expected<Interpreter::Function> Interpreter::compile(std::string_view code, const char* chunk) {
   return impl_->compile(code, chunk);
 }
-Expected<std::vector<RegisteredFunction>> Interpreter::load_library(
-    std::string_view code, Host& host) {
+Expected<std::vector<RegisteredFunction>> Interpreter::load_library(std::string_view code,
+                                                                    Host& host) {
   return impl_->load_library(code, host);
 }
 void Interpreter::forget(Function function) { impl_->forget(function); }

@@ -8,11 +8,11 @@
 #include <string_view>
 #include <vector>
 
+#include "common/error.h"
 #include "server/resp/protocol/reply_writer.h"
 #include "server/scripts/host.h"
 #include "server/scripts/registration.h"
 #include "server/scripts/sandbox.h"
-#include "common/error.h"
 
 namespace starling::scripts {
 
@@ -32,13 +32,12 @@ class Interpreter {
 
   using Function = int;  // a reference in Lua's registry
   // `chunk` names the code in error texts. Returns Lua's error text if the code does not compile.
-  [[nodiscard]] Expected<Function> compile(std::string_view code,
-                                                             const char* chunk);
+  [[nodiscard]] Expected<Function> compile(std::string_view code, const char* chunk);
   void forget(Function function);
 
   // Runs the code of a library, which registers functions. The host may stop it.
-  [[nodiscard]] Expected<std::vector<RegisteredFunction>> load_library(
-      std::string_view code, Host& host);
+  [[nodiscard]] Expected<std::vector<RegisteredFunction>> load_library(std::string_view code,
+                                                                       Host& host);
 
   struct Run {
     Function function = 0;

@@ -40,9 +40,7 @@ void AccessTools::audit(std::string_view action, std::string_view user, std::str
                       {"remote", std::string(remote)}});
 }
 
-Expected<std::string> AccessTools::read_users() {
-  return read_users_file(users_file_);
-}
+Expected<std::string> AccessTools::read_users() { return read_users_file(users_file_); }
 
 Expected<void> AccessTools::write_users(std::string_view text) {
   if (const auto replaced = replace_text_file(users_file_, text, S_IRUSR | S_IWUSR); !replaced) {

@@ -5,12 +5,12 @@
 #include <string>
 #include <string_view>
 
+#include "common/error.h"
 #include "server/resp/access/access_tools.h"
 #include "server/runtime/loop.h"
 #include "server/runtime/worker.h"
 #include "server/telemetry/log.h"
 #include "server/telemetry/metrics.h"
-#include "common/error.h"
 
 namespace starling {
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
+#include "common/error.h"
 #include "server/resp/session/session.h"
 #include "server/telemetry/log.h"
-#include "common/error.h"
 
 namespace starling {
 

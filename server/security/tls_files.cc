@@ -56,9 +56,8 @@ TlsFiles::TlsFiles(TlsConfig config, std::string cluster, bool joins, Log& log,
       rejections_(rejections),
       must_suit_members_(joins) {}
 
-Expected<TlsFiles> TlsFiles::open(const TlsConfig& config,
-                                                    const std::string& cluster, bool joins,
-                                                    Log& log, Rejections& rejections) {
+Expected<TlsFiles> TlsFiles::open(const TlsConfig& config, const std::string& cluster, bool joins,
+                                  Log& log, Rejections& rejections) {
   TlsFiles files(config, cluster, joins, log, rejections);
   TRY(files.load());
   if (!files.member_problem_.empty() || !files.is_signed_) {
@@ -106,7 +105,8 @@ Expected<void> TlsFiles::admit(const tls::Pems& pems, const tls::Context& peers)
     return errors::invalid(member_problem);
   }
   if (is_signed_ && !is_signed) {
-    return errors::invalid("no CA in " + config_.authority + " has signed " + config_.certificate +
+    return errors::invalid(
+        "no CA in " + config_.authority + " has signed " + config_.certificate +
         "; add the new CA to that file first, or the intermediate one to the certificate");
   }
   is_signed_ = is_signed;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "common/error.h"
 #include "common/tls/certificate.h"
 #include "common/tls/context.h"
 #include "server/config/config.h"
@@ -16,7 +17,6 @@
 #include "server/telemetry/log.h"
 #include "server/telemetry/metrics.h"
 #include "server/telemetry/node_status.h"
-#include "common/error.h"
 
 namespace starling {
 
@@ -34,10 +34,8 @@ class TlsFiles {
 
   // The error names the file and the remedy. A node that `joins` needs a certificate that members
   // accept, while a single one may have a certificate for servers only.
-  [[nodiscard]] static Expected<TlsFiles> open(const TlsConfig& config,
-                                                                 const std::string& cluster,
-                                                                 bool joins, Log& log,
-                                                                 Rejections& rejections);
+  [[nodiscard]] static Expected<TlsFiles> open(const TlsConfig& config, const std::string& cluster,
+                                               bool joins, Log& log, Rejections& rejections);
 
   [[nodiscard]] const Rules& rules() const { return rules_; }
   // Checks the files, and returns true if there are new rules. Call it once a second.
@@ -61,8 +59,7 @@ class TlsFiles {
 
   TlsFiles(TlsConfig config, std::string cluster, bool joins, Log& log, Rejections& rejections);
   [[nodiscard]] Expected<void> load();
-  [[nodiscard]] Expected<void> admit(const tls::Pems& pems,
-                                                       const tls::Context& peers);
+  [[nodiscard]] Expected<void> admit(const tls::Pems& pems, const tls::Context& peers);
   [[nodiscard]] Stamps stamps() const;
 
   TlsConfig config_;

@@ -126,8 +126,7 @@ void Exporter::deliver(std::span<const Span> batch) {
   }
 }
 
-bool Exporter::must_retry(const Expected<http::PostAnswer>& answer,
-                          std::size_t spans) {
+bool Exporter::must_retry(const Expected<http::PostAnswer>& answer, std::size_t spans) {
   if (!answer) {
     note_problem("it " + answer.error().message);
     return true;

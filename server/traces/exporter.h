@@ -15,11 +15,11 @@
 #include <thread>
 #include <vector>
 
+#include "common/error.h"
 #include "server/telemetry/log.h"
 #include "server/traces/http_post.h"
 #include "server/traces/otlp.h"
 #include "server/traces/span.h"
-#include "common/error.h"
 
 namespace starling::traces {
 
@@ -40,7 +40,7 @@ class Exporter {
   // Sends one request and returns the answer, as HttpPost does.
   struct Line {
     std::function<Expected<http::PostAnswer>(std::string_view body,
-                                                               std::chrono::milliseconds timeout)>
+                                             std::chrono::milliseconds timeout)>
         send;
     std::function<void()> cancel;
   };
@@ -66,8 +66,7 @@ class Exporter {
   // Splits a batch that is too large for the collector, or for a proxy before it.
   void deliver(std::span<const Span> batch);
   // Counts the spans of an answered request. Returns true if it has to be sent again.
-  [[nodiscard]] bool must_retry(const Expected<http::PostAnswer>& answer,
-                                std::size_t spans);
+  [[nodiscard]] bool must_retry(const Expected<http::PostAnswer>& answer, std::size_t spans);
   // Returns false if the exporter stops.
   [[nodiscard]] bool pause(std::chrono::milliseconds time);
   void note_loss(std::string_view problem);

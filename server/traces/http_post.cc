@@ -59,8 +59,7 @@ HttpPost::HttpPost(const Url& url, const std::string& content_type)
   }
 }
 
-Expected<PostAnswer> HttpPost::send(std::string_view body,
-                                                      std::chrono::milliseconds timeout) {
+Expected<PostAnswer> HttpPost::send(std::string_view body, std::chrono::milliseconds timeout) {
   CURL* const curl = curl_.get();
   PostAnswer answer;
   curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(body.size()));

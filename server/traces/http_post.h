@@ -9,8 +9,8 @@
 
 #include <curl/curl.h>
 
-#include "server/config/url.h"
 #include "common/error.h"
+#include "server/config/url.h"
 
 namespace starling::http {
 
@@ -28,8 +28,7 @@ class HttpPost {
   HttpPost(const Url& url, const std::string& content_type);
 
   // The error is the second half of a sentence about the server: "does not answer in time".
-  [[nodiscard]] Expected<PostAnswer> send(std::string_view body,
-                                                            std::chrono::milliseconds timeout);
+  [[nodiscard]] Expected<PostAnswer> send(std::string_view body, std::chrono::milliseconds timeout);
   // Ends a running `send` within a second, and all later ones at once.
   void cancel() { cancelled_ = true; }
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "wire/resp/key_slot.h"
 #include "common/error.h"
+#include "wire/resp/key_slot.h"
 
 namespace starling::shard {
 

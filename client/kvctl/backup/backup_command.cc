@@ -115,7 +115,8 @@ std::expected<std::string, cli::Failure> complete_set(const BackupOrder& order,
 int back_up_shards(const cli::Globals& globals, cli::Shards& shards, const BackupOrder& order) {
   const auto lock = DirectoryLock::take(order.target);
   if (!lock) {
-    return fail(globals, failure_of({.what = lock.error().message, .where = order.target}, "backup"));
+    return fail(globals,
+                failure_of({.what = lock.error().message, .where = order.target}, "backup"));
   }
   std::deque<BackupRun> saved;
   std::optional<cli::Failure> missed;

@@ -15,9 +15,9 @@
 #include "client/kvctl/backup/directory.h"
 #include "client/kvctl/os/random_id.h"
 #include "client/kvctl/os/temporary_file.h"
+#include "common/error.h"
 #include "common/try.h"
 #include "crdt/varint.h"
-#include "common/error.h"
 
 namespace starling::backup {
 namespace {

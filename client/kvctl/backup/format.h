@@ -29,8 +29,7 @@ inline constexpr std::uint64_t max_block_bytes = 128u << 20;
 [[nodiscard]] std::string encode_section(Section type, std::string_view content);
 // The content of a section that takes all of `bytes`. The error is the end of a sentence: "its
 // checksum is wrong".
-[[nodiscard]] Expected<std::string_view> decode_section(Section type,
-                                                                          std::string_view bytes);
+[[nodiscard]] Expected<std::string_view> decode_section(Section type, std::string_view bytes);
 
 // The records of some keys that follow each other. The node makes blocks and compresses them. A
 // piece of a file is a block without a place, keys and compression.

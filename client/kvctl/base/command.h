@@ -13,8 +13,8 @@
 
 #include <starling/client.h>
 
-#include "wire/shard/routes.h"
 #include "common/error.h"
+#include "wire/shard/routes.h"
 
 namespace starling::cli {
 
@@ -131,7 +131,7 @@ struct CommandSpec {
   // that the command can also be part of a batch.
   int (*run)(Session&, const Invocation&) = nullptr;
   Expected<std::vector<Command>> (*build)(const std::vector<std::string>& args,
-                                                            std::uint8_t db) = nullptr;
+                                          std::uint8_t db) = nullptr;
   Show show = Show::done;
   bool hidden = false;
   bool takes_all = false;           // options behind its name are arguments, too

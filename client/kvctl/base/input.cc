@@ -55,7 +55,7 @@ Expected<std::string> read_whole(const std::string& path) {
                                                                : std::fopen(path.c_str(), "rb"));
   const auto failed = [&path] {
     return errors::system(fmt::format("cannot read {}: {}", path == "-" ? "standard input" : path,
-                                       std::strerror(errno)));
+                                      std::strerror(errno)));
   };
   if (!file) {
     return failed();

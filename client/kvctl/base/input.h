@@ -20,8 +20,7 @@ namespace starling::cli {
 // Splits a line into words as a shell does. Single quotes keep their text as it is. Double quotes
 // know \n \t \r \\ \" \xHH. Outside quotes, a backslash keeps the next character as it is.
 // Example: set 'my key' "a\tb" gives three words. An empty line or a # comment gives none.
-[[nodiscard]] Expected<std::vector<std::string>> split_words(
-    std::string_view line);
+[[nodiscard]] Expected<std::vector<std::string>> split_words(std::string_view line);
 
 // "10s", "500ms", "2m", "1h"
 [[nodiscard]] std::optional<std::chrono::milliseconds> parse_duration(std::string_view text);

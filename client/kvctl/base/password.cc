@@ -48,8 +48,7 @@ void write_to_terminal(int terminal, std::string_view text) {
 
 }  // namespace
 
-Expected<std::string> read_password(const std::string& file,
-                                                      const std::string& user) {
+Expected<std::string> read_password(const std::string& file, const std::string& user) {
   if (!file.empty()) {
     std::ifstream in(file);
     std::string line;

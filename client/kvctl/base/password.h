@@ -11,8 +11,7 @@ namespace starling::cli {
 
 // Reads the first line of `file`, or $KVCTL_PASSWORD if `file` is empty, or else asks at the
 // terminal. The error is a sentence.
-[[nodiscard]] Expected<std::string> read_password(const std::string& file,
-                                                                    const std::string& user);
+[[nodiscard]] Expected<std::string> read_password(const std::string& file, const std::string& user);
 
 // Reads a line from the terminal, without echo. nullopt without a terminal.
 [[nodiscard]] std::optional<std::string> ask_for_password(const std::string& prompt);

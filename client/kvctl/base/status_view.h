@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "wire/shard/routes.h"
 #include "common/error.h"
+#include "wire/shard/routes.h"
 
 namespace starling::cli {
 

@@ -28,7 +28,8 @@ Expected<Trace> trace_of_command() {
   if (traceparent != nullptr && *traceparent != '\0') {
     const auto given = wire::parse_traceparent(traceparent);
     if (!given) {
-      return errors::invalid("$TRACEPARENT requires the W3C format, such as "
+      return errors::invalid(
+          "$TRACEPARENT requires the W3C format, such as "
           "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01");
     }
     context = *given;

@@ -13,8 +13,8 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/certificate_files.h"
 #include "client/kvctl/commands/command_table.h"
-#include "common/try.h"
 #include "common/error.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -98,10 +98,11 @@ int show_certificates(const Globals& globals, const std::vector<std::string>& fi
   }
   for (const std::string& path : files) {
     const auto text = read_whole(path);
-    const auto found = text ? tls::read_certificates(*text)
-                            : Expected<std::vector<tls::Certificate>>{};
+    const auto found =
+        text ? tls::read_certificates(*text) : Expected<std::vector<tls::Certificate>>{};
     if (!text || !found) {
-      return cert_failure(globals, exit_failed, text ? path + ": " + found.error().message : text.error().message);
+      return cert_failure(globals, exit_failed,
+                          text ? path + ": " + found.error().message : text.error().message);
     }
     for (const tls::Certificate& certificate : *found) {
       print_certificate(globals, path, certificate);
@@ -112,9 +113,8 @@ int show_certificates(const Globals& globals, const std::vector<std::string>& fi
 
 // The files of a whole cluster and of its first client. An CA and a password that are there
 // stay, so a container can run this at every start.
-Expected<void> write_cluster(const std::filesystem::path& directory,
-                                               const std::string& cluster, days life,
-                                               const std::vector<std::string>& nodes) {
+Expected<void> write_cluster(const std::filesystem::path& directory, const std::string& cluster,
+                             days life, const std::vector<std::string>& nodes) {
   if (!std::filesystem::exists(directory / "ca.crt")) {
     TRY(write_ca(directory, cluster, ca_lifetime));
   }

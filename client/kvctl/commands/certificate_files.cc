@@ -22,8 +22,7 @@ tls::Certificate certificate_in(const fs::path& file) {
 }
 
 // Replaces the file in one step, so that a running kvd never reads half of it.
-Expected<void> replace_file(const fs::path& path, std::string_view text,
-                                              mode_t mode) {
+Expected<void> replace_file(const fs::path& path, std::string_view text, mode_t mode) {
   if (const auto written = write_file_atomically(path, text, mode); !written) {
     return errors::system("cannot write " + path.string() + ": " + written.error().message());
   }
@@ -42,10 +41,10 @@ Expected<void> make_directory(const fs::path& path) {
 }  // namespace
 
 Expected<void> write_ca(const fs::path& directory, const std::string& cluster,
-                                          std::chrono::days life) {
+                        std::chrono::days life) {
   if (fs::exists(directory / "ca.key") || fs::exists(directory / "ca.crt")) {
     return errors::system(directory.string() +
-                           " already has a CA; a new one would invalidate its certificates");
+                          " already has a CA; a new one would invalidate its certificates");
   }
   const auto authority = TRY(tls::make_authority(cluster + ca_suffix, life));
   TRY(make_directory(directory));
@@ -53,13 +52,12 @@ Expected<void> write_ca(const fs::path& directory, const std::string& cluster,
   return replace_file(directory / "ca.crt", authority.certificate, 0644);
 }
 
-Expected<void> write_certificate(const fs::path& directory,
-                                                   const tls::Request& request) {
+Expected<void> write_certificate(const fs::path& directory, const tls::Request& request) {
   const auto certificate = read_whole(directory / "ca.crt");
   const auto key = read_whole(directory / "ca.key");
   if (!certificate || !key) {
     return errors::system((!certificate ? certificate.error().message : key.error().message) +
-                           "; `kvctl cert new` makes the CA");
+                          "; `kvctl cert new` makes the CA");
   }
   const auto issued = TRY(tls::issue({*certificate, *key}, request));
   const fs::path own = directory / request.name;

@@ -6,24 +6,22 @@
 #include <string>
 #include <vector>
 
-#include "common/tls/certificate.h"
 #include "common/error.h"
+#include "common/tls/certificate.h"
 
 namespace starling::cli {
 
 // DIRECTORY/ca.crt and DIRECTORY/ca.key. Fails if there is a CA already.
 [[nodiscard]] Expected<void> write_ca(const std::filesystem::path& directory,
-                                                        const std::string& cluster,
-                                                        std::chrono::days life);
+                                      const std::string& cluster, std::chrono::days life);
 
 // DIRECTORY/NAME/tls.crt, tls.key and ca.crt, signed by the CA in DIRECTORY. Replaces older
 // ones.
-[[nodiscard]] Expected<void> write_certificate(
-    const std::filesystem::path& directory, const tls::Request& request);
+[[nodiscard]] Expected<void> write_certificate(const std::filesystem::path& directory,
+                                               const tls::Request& request);
 
 // DIRECTORY/browser.p12 with tls.crt and tls.key, encrypted with DIRECTORY/browser.password.
-[[nodiscard]] Expected<void> write_browser_file(
-    const std::filesystem::path& directory);
+[[nodiscard]] Expected<void> write_browser_file(const std::filesystem::path& directory);
 
 // A random password in the first line of the file, unless the file is there already.
 [[nodiscard]] Expected<void> write_password(const std::filesystem::path& file);

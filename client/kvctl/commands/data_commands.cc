@@ -15,8 +15,8 @@
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "common/text/editor_text.h"
 #include "common/error.h"
+#include "common/text/editor_text.h"
 
 namespace starling::cli {
 namespace {
@@ -225,8 +225,9 @@ int run_data_command(Session& session, const Invocation& call) {
   }
   auto commands = command.build(args, globals.db);
   if (!commands) {
-    return fail(globals, usage_failure(fmt::format("{}: {}", command.name, commands.error().message),
-                                       fmt::format("kvctl help {}", command.name)));
+    return fail(globals,
+                usage_failure(fmt::format("{}: {}", command.name, commands.error().message),
+                              fmt::format("kvctl help {}", command.name)));
   }
   const auto reply = execute_across_slots(session.client(), *commands);
   if (!reply) {

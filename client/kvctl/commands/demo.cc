@@ -19,8 +19,8 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/local_cluster.h"
-#include "common/try.h"
 #include "common/error.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {

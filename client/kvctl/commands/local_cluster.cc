@@ -148,11 +148,13 @@ LocalCluster::Done LocalCluster::await(LocalNode& node) const {
       }
     }
     if (waitpid(node.process, nullptr, WNOHANG) == node.process) {
-      return errors::unavailable(fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
+      return errors::unavailable(
+          fmt::format("node {} exited at startup: {}", node.name, exit_message(node)));
     }
     std::this_thread::sleep_for(2ms);
   }
-  return errors::unavailable(fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
+  return errors::unavailable(
+      fmt::format("node {} did not become ready: {}", node.name, exit_message(node)));
 }
 
 std::string LocalCluster::exit_message(const LocalNode& node) const {

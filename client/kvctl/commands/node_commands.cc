@@ -204,7 +204,9 @@ int change_links(Session& session, const Invocation& call, CommandCode code, std
 std::vector<std::string> members_in_state(Session& session, std::string_view state) {
   std::vector<std::string> names;
   const auto answer = ask(session, {.code = CommandCode::status});
-  if (const auto view = answer ? parse_status(*answer) : errors::unavailable(answer.error().message); view) {
+  if (const auto view =
+          answer ? parse_status(*answer) : errors::unavailable(answer.error().message);
+      view) {
     for (const MemberView& member : view->members) {
       if (member.state == state) {
         names.push_back(member.name);
@@ -368,7 +370,8 @@ int run_raise_format(Session& session, const Invocation& call) {
   StatusView last;
   for (const auto end = Clock::now() + 2s; Clock::now() < end; std::this_thread::sleep_for(20ms)) {
     const auto answer = ask(session, {.code = CommandCode::status});
-    if (auto view = answer ? parse_status(*answer) : errors::unavailable(answer.error().message); view) {
+    if (auto view = answer ? parse_status(*answer) : errors::unavailable(answer.error().message);
+        view) {
       last = std::move(*view);
     }
     if (std::ranges::none_of(last.members, [&](const MemberView& member) {

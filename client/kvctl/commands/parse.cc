@@ -386,7 +386,7 @@ Expected<void> take_options(std::vector<std::string> args, Invocation& call) {
   for (const auto& [name, option] : known) {
     if (option->count() > 1 && must_be_given_once(command, name)) {
       return errors::invalid(std::string(command->name) + ": " + name +
-             " is given more than once; run the command once for each value");
+                             " is given more than once; run the command once for each value");
     }
     if (option->count() > 0) {
       std::string value = values[name];
@@ -416,8 +416,7 @@ std::optional<bool> asks_for_json(const std::vector<std::string>& args) {
   return json;
 }
 
-Expected<Parsed> parse(std::vector<std::string> args,
-                                         const std::optional<Globals>& shell) {
+Expected<Parsed> parse(std::vector<std::string> args, const std::optional<Globals>& shell) {
   Parsed parsed;
   if (args == std::vector<std::string>{"--version"}) {
     args = {"version"};  // users try `kvctl --version` first
@@ -443,7 +442,8 @@ Expected<Parsed> parse(std::vector<std::string> args,
     return errors::invalid(std::string(command->name) + ": " + *wrong);
   }
   if (command->needs_value() && parsed.call.args.size() + (value_from_file ? 1 : 0) != 2) {
-    return errors::invalid(std::string(command->name) +
+    return errors::invalid(
+        std::string(command->name) +
         (value_from_file ? ": give a VALUE or a --file, not both" : ": VALUE is missing"));
   }
   return parsed;

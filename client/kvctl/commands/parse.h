@@ -22,7 +22,7 @@ struct Parsed {
 // `shell`: the options of a shell, which a line of it may change except for those of the
 // connection.
 [[nodiscard]] Expected<Parsed> parse(std::vector<std::string> args,
-                                                       const std::optional<Globals>& shell = {});
+                                     const std::optional<Globals>& shell = {});
 
 // Looks for `-o json` in a command line that `parse` may refuse. nullopt: it names no output.
 [[nodiscard]] std::optional<bool> asks_for_json(const std::vector<std::string>& args);

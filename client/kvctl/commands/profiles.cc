@@ -57,12 +57,14 @@ Expected<Profiles> read_profiles() {
     for (const auto& [name, section] : toml::parse_file(path)) {
       auto profile = profile_in(section);
       if (!profile) {
-        return errors::invalid(fmt::format("{}: profile {}: {}", path, name.str(), profile.error().message));
+        return errors::invalid(
+            fmt::format("{}: profile {}: {}", path, name.str(), profile.error().message));
       }
       profiles.emplace(name.str(), std::move(*profile));
     }
   } catch (const toml::parse_error& error) {
-    return errors::invalid(fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()));
+    return errors::invalid(
+        fmt::format("{}:{}: {}", path, error.source().begin.line, error.description()));
   }
   return profiles;
 }

@@ -14,8 +14,8 @@
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
-#include "common/text/editor_text.h"
 #include "common/error.h"
+#include "common/text/editor_text.h"
 
 namespace starling::cli {
 namespace {
@@ -31,8 +31,7 @@ std::string new_password(const std::string& user) {
 }
 
 // The error is about the usage.
-Expected<std::vector<std::string>> acl_words(
-    const std::vector<std::string>& args) {
+Expected<std::vector<std::string>> acl_words(const std::vector<std::string>& args) {
   const std::string& action = args.front();
   if (action == "list" && args.size() == 1) {
     return std::vector<std::string>{"ACL", "LIST"};

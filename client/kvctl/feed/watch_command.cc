@@ -15,9 +15,9 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/read_position.h"
 #include "client/kvctl/feed/service.h"
+#include "common/error.h"
 #include "common/file/atomic_file.h"
 #include "common/try.h"
-#include "common/error.h"
 
 namespace starling::cli {
 namespace {

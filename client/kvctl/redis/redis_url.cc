@@ -32,7 +32,8 @@ Expected<void> read_login(std::string_view text, RedisUrl& url) {
   auto user = percent_decode(text.substr(0, colon));
   auto password = percent_decode(colon == std::string_view::npos ? "" : text.substr(colon + 1));
   if (!user.is_valid || !password.is_valid) {
-    return errors::invalid("a % in the user or password must be followed by two hexadecimal digits; write % itself as "
+    return errors::invalid(
+        "a % in the user or password must be followed by two hexadecimal digits; write % itself as "
         "%25");
   }
   url.user = std::move(user.bytes);

@@ -33,8 +33,8 @@ wire::Error ServedSlots::refusal(const ObjectKey& key) const {
   }
   const std::uint16_t slot = resp::key_slot(key.key.view());
   return {wire::ErrorCode::refused,
-          "slot " + std::to_string(slot) + " of the key " +
-              key_for_people(key) + " belongs to another shard; nothing was written",
+          "slot " + std::to_string(slot) + " of the key " + key_for_people(key) +
+              " belongs to another shard; nothing was written",
           wire::ErrorReason::moved, slot};
 }
 

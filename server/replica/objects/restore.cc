@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/error.h"
 #include "crdt/deadline.h"
 #include "crdt/internal_db.h"
 #include "crdt/object_record.h"
@@ -27,7 +28,6 @@
 #include "server/replica/objects/types/remove_wins.h"
 #include "server/replica/objects/types/set_elements.h"
 #include "server/replica/objects/types/stream.h"
-#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -130,7 +130,8 @@ class Restore {
 
   void refuse_if_invalid(const Expected<void>& document) {
     if (!document) {
-      tx_.fail({StoreError::Code::too_large, "the document is not valid: " + document.error().message});
+      tx_.fail(
+          {StoreError::Code::too_large, "the document is not valid: " + document.error().message});
     }
   }
 

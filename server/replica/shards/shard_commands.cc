@@ -125,11 +125,11 @@ Expected<void> ShardCommands::check_split(const SplitRequest& request) const {
   const shard::Claim& claim = settings.claim;
   if (claim.name != request.name) {
     return errors::conflict("this node belongs to shard " + claim.name + "; ask a member of " +
-                           request.name);
+                            request.name);
   }
   if (settings.plan || (settings.sibling && settings.swept.empty())) {
     return errors::conflict("another split of " + claim.name +
-                           " is under way; see `kvctl shard status`");
+                            " is under way; see `kvctl shard status`");
   }
   if (request.new_name == claim.name) {
     return errors::conflict("the new shard needs a name of its own");
@@ -137,16 +137,18 @@ Expected<void> ShardCommands::check_split(const SplitRequest& request) const {
   if (request.slots.empty() || request.slots == claim.slots ||
       !(request.slots - claim.slots).empty()) {
     return errors::conflict("shard " + claim.name + " has the slots " + claim.slots.text() +
-                           "; the new shard must get some of them, but not all");
+                            "; the new shard must get some of them, but not all");
   }
   constexpr unsigned redis_databases = 16;  // the library finds the shard of a key in any database
   if (const auto db = database_with_keys(1, redis_databases);
       db && !mutant("split_with_databases")) {
-    return errors::conflict("database " + std::to_string(*db) +
+    return errors::conflict(
+        "database " + std::to_string(*db) +
         " has keys, and most cluster clients can select only database 0; move or delete them");
   }
   if (claim.slots == shard::Slots::all() && !request.is_confirmed) {
-    return errors::conflict("from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
+    return errors::conflict(
+        "from now on clients would get MOVED and CROSSSLOT, so all of them must speak Redis "
         "Cluster; confirm that with --yes");
   }
   return {};
@@ -162,7 +164,8 @@ std::expected<SplitPlan, wire::Error> ShardCommands::plan(const SplitRequest& re
   for (const std::string& name : request.members) {
     const auto node = replicator_.membership().ready_member_named(name);
     if (!node) {
-      return shard_refusal(node.error().message + ". A member of the new shard first joins " + claim.name);
+      return shard_refusal(node.error().message + ". A member of the new shard first joins " +
+                           claim.name);
     }
     if (group_.strong().is_voter(*node)) {
       return shard_refusal(name + " is a voter of strong keys, and all voters must stay in " +

@@ -6,8 +6,8 @@
 #include <span>
 #include <string>
 
-#include "server/replica/shards/guest_links.h"
 #include "common/error.h"
+#include "server/replica/shards/guest_links.h"
 
 namespace starling::replica {
 

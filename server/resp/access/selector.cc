@@ -11,7 +11,6 @@
 namespace starling::resp {
 namespace {
 
-
 constexpr const char* syntax_error_of_rule = "Syntax error";
 constexpr const char* unknown_in_rule = "Unknown command or category name in ACL";
 

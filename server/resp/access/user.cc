@@ -73,7 +73,7 @@ User User::usual_default() {
 // ---------------------------------------------------------------- rules
 
 Expected<void> User::apply(std::string_view rule, const std::string& digest,
-                                                  const KeyOfPassword& key_of) {
+                           const KeyOfPassword& key_of) {
   const auto is = [&](std::string_view upper_case_word) { return is_word(rule, upper_case_word); };
   if (rule.empty()) {
     return {};
@@ -109,15 +109,15 @@ Expected<void> User::apply(std::string_view rule, const std::string& digest,
   return {};
 }
 
-Expected<void> User::change_passwords(std::string_view rule,
-                                                             const std::string& digest,
-                                                             const KeyOfPassword& key_of) {
+Expected<void> User::change_passwords(std::string_view rule, const std::string& digest,
+                                      const KeyOfPassword& key_of) {
   const std::string_view text = rule.substr(1);
   const bool adds = rule.starts_with('>') || rule.starts_with('#');
   const bool is_plain = rule.starts_with('>') || rule.starts_with('<');
   std::optional<Password> stored = is_plain ? std::nullopt : Password::parse(text);
   if (!is_plain && !stored && !is_digest(text)) {
-    return errors::invalid("The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
+    return errors::invalid(
+        "The password hash must be exactly 64 characters and contain only lowercase hexadecimal "
         "characters");
   }
   if (!stored && !key_of) {  // stored rules have neither plain passwords nor their digests
@@ -145,8 +145,7 @@ Expected<void> User::change_passwords(std::string_view rule,
   return {};
 }
 
-Expected<std::vector<std::string>> join_selectors(
-    std::span<const std::string_view> words) {
+Expected<std::vector<std::string>> join_selectors(std::span<const std::string_view> words) {
   std::vector<std::string> rules;
   std::string_view open;
   for (const std::string_view word : words) {

@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/error.h"
 #include "server/resp/access/password_keys.h"
 #include "server/resp/access/selector.h"
-#include "common/error.h"
 
 namespace starling::resp {
 
@@ -38,9 +38,8 @@ struct User {
 
   // Applies a rule of ACL SETUSER with its selector in one piece. `digest` is that of the password
   // in a rule that begins with > or <. The error has the words of Redis.
-  [[nodiscard]] Expected<void> apply(std::string_view rule,
-                                                            const std::string& digest,
-                                                            const KeyOfPassword& key_of);
+  [[nodiscard]] Expected<void> apply(std::string_view rule, const std::string& digest,
+                                     const KeyOfPassword& key_of);
 
   [[nodiscard]] bool is_open() const { return enabled && needs_no_password; }  // to everybody
   [[nodiscard]] bool allows_everything() const;
@@ -65,9 +64,8 @@ struct User {
   [[nodiscard]] static User common_part(const User& a, const User& b);
 
  private:
-  [[nodiscard]] Expected<void> change_passwords(std::string_view rule,
-                                                                       const std::string& digest,
-                                                                       const KeyOfPassword& key_of);
+  [[nodiscard]] Expected<void> change_passwords(std::string_view rule, const std::string& digest,
+                                                const KeyOfPassword& key_of);
 };
 
 // Joins the words of a selector, such as "(+get", "~a)". The error is the word that opens a

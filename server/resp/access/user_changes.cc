@@ -97,8 +97,8 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
       }
       const std::string digest = is_plain ? keys.digest(rule.substr(1)) : "";
       if (const auto applied = user.apply(rule, digest, key_of); !applied) {
-        problem =
-            "ERR Error in ACL SETUSER modifier '" + rule + "': " + std::string(applied.error().message);
+        problem = "ERR Error in ACL SETUSER modifier '" + rule +
+                  "': " + std::string(applied.error().message);
         break;
       }
     }

@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
+#include "common/error.h"
 #include "common/try.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/server.h"
 #include "server/resp/values/json_arguments.h"
 #include "wire/json/select.h"
-#include "common/error.h"
 
 namespace starling::resp {
 namespace {

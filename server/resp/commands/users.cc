@@ -34,8 +34,8 @@ void setuser(Call& call) {
   }
   const auto rules = join_selectors(call.args.subspan(3));
   if (!rules) {
-    call.reply.error("ERR Unmatched parenthesis in acl selector starting at '" + rules.error().message +
-                     "'.");
+    call.reply.error("ERR Unmatched parenthesis in acl selector starting at '" +
+                     rules.error().message + "'.");
     return;
   }
   if (change_user(call, name, *rules)) {

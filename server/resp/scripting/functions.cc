@@ -54,8 +54,7 @@ Functions::~Functions() = default;
 
 // ---------------------------------------------------------------- libraries
 
-Expected<std::vector<scripts::RegisteredFunction>> Functions::run_code(
-    std::string_view code) {
+Expected<std::vector<scripts::RegisteredFunction>> Functions::run_code(std::string_view code) {
   if (!interpreter_) {
     interpreter_ = std::make_unique<scripts::Interpreter>(
         scripts::Sandbox::functions, server_.options().lua, server_.backend().random());
@@ -135,9 +134,8 @@ bool Functions::refresh(Call& call) {
   return true;
 }
 
-Expected<Functions::Named> Functions::compile(std::string_view code,
-                                                                const Libraries& others,
-                                                                bool replaces) {
+Expected<Functions::Named> Functions::compile(std::string_view code, const Libraries& others,
+                                              bool replaces) {
   auto name = TRY(scripts::library_name(code));
   if (!replaces && others.contains(name)) {
     return errors::conflict("Library '" + name + "' already exists");

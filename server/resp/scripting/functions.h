@@ -9,9 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "common/error.h"
 #include "server/resp/call.h"
 #include "server/scripts/interpreter.h"
-#include "common/error.h"
 
 namespace starling::resp {
 
@@ -63,11 +63,9 @@ class Functions {
   // Forgets a library, unless the transaction that has replaced or deleted it is discarded.
   void retire(Call& call, Named library);
   void name_functions();
-  Expected<std::vector<scripts::RegisteredFunction>> run_code(
-      std::string_view code);
+  Expected<std::vector<scripts::RegisteredFunction>> run_code(std::string_view code);
   // Loads the code. Refuses functions that one of `others` has already. The error text is Redis's.
-  Expected<Named> compile(std::string_view code, const Libraries& others,
-                                            bool replaces);
+  Expected<Named> compile(std::string_view code, const Libraries& others, bool replaces);
   void keep(Call& call, InternalTexts& texts, Named library);
 
   Server& server_;

@@ -188,7 +188,8 @@ TEST_CASE("a directory in use is refused, and the one who has it does not notice
   test::ReadableLog log;
   const auto opened = Node::open(config_in(directory / "d"), log.log);
   REQUIRE_FALSE(opened);
-  CHECK_MESSAGE(opened.error().message.contains((directory / "d").string()), opened.error().message);
+  CHECK_MESSAGE(opened.error().message.contains((directory / "d").string()),
+                opened.error().message);
   RawSocket client(node.port("client"));
   CHECK(exchange(client, hello() + request(1, wire::CommandCode::set, "k", {"v"}), 2).size() == 2);
 }

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/error.h"
 #include "server/resp/backend.h"
 #include "tests/support/memory_store.h"
-#include "common/error.h"
 
 namespace starling::test {
 

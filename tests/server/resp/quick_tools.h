@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "common/error.h"
 #include "common/tls/password.h"
 #include "server/resp/access/access_tools.h"
-#include "common/error.h"
 
 namespace starling::test {
 

@@ -89,7 +89,8 @@ TEST_CASE("a wrong file is named at the start, and an open key is warned of") {
   std::ofstream(bench.directory / "ca.crt") << "nothing";
   const auto broken = bench.open();
   REQUIRE_FALSE(broken);
-  CHECK_MESSAGE(broken.error().message.contains("ca.crt: is not a PEM file"), broken.error().message);
+  CHECK_MESSAGE(broken.error().message.contains("ca.crt: is not a PEM file"),
+                broken.error().message);
   std::filesystem::remove(bench.directory / "tls.key");
   CHECK(bench.open().error().message.contains("tls.key: No such file"));
 }

@@ -9,13 +9,13 @@
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
 
+#include "common/error.h"
 #include "server/traces/exporter.h"
 #include "server/traces/http_post.h"
 #include "server/traces/otlp.h"
 #include "server/traces/tracer.h"
 #include "tests/server/support/fakes.h"
 #include "tests/server/support/listener.h"
-#include "common/error.h"
 
 namespace starling::traces {
 namespace {

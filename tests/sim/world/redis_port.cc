@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/error.h"
 #include "server/replica/state_machine/strong_state.h"
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
@@ -14,7 +15,6 @@
 #include "tests/sim/base/redis_command.h"
 #include "tests/sim/base/timeline.h"
 #include "tests/sim/world/fiber_command.h"
-#include "common/error.h"
 
 namespace starling::sim {
 namespace {

@@ -14,8 +14,8 @@
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/mirror/prefix_mirror.h"
 #include "client/kvctl/feed/service.h"
-#include "common/try.h"
 #include "common/error.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
@@ -32,7 +32,8 @@ Expected<std::vector<MirrorPlan>> mirror_plans(const Invocation& call) {
         return prefixes_overlap(prefix, other.prefix);
       };
       if (prefixes_overlap(prefix, mirror_state_prefix) || std::ranges::any_of(plans, overlaps)) {
-        return errors::invalid(fmt::format("the prefix '{}' overlaps another one, or {} with the cursors", prefix,
+        return errors::invalid(
+            fmt::format("the prefix '{}' overlaps another one, or {} with the cursors", prefix,
                         mirror_state_prefix));
       }
       plans.push_back({.prefix = std::move(prefix),
@@ -50,7 +51,8 @@ Expected<std::vector<MirrorPlan>> mirror_plans(const Invocation& call) {
     return errors::invalid("name a prefix with --down or --up");
   }
   if (call.has("--overwrite") && plans.front().is_up != plans.back().is_up) {
-    return errors::invalid("--overwrite takes one direction: --down replaces keys of the edge, --up those of the hub");
+    return errors::invalid(
+        "--overwrite takes one direction: --down replaces keys of the edge, --up those of the hub");
   }
   if (call.option("--hub-name").contains(':')) {
     return errors::invalid("--hub-name must not have a colon");

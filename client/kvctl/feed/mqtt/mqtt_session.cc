@@ -207,8 +207,8 @@ SessionRecord claim_session(const BridgePlan& plan, MessageStore& store, BridgeS
       return *claimed;
     }
     if (const std::string& id = claimed.error().client_id; std::exchange(holder, id) != id) {
-      status.note(
-          fmt::format("another bridge on this host has the client ID {}; waiting until it ends", id));
+      status.note(fmt::format(
+          "another bridge on this host has the client ID {}; waiting until it ends", id));
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }

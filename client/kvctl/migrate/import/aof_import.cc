@@ -167,7 +167,8 @@ class AofImport {
         }
       }
       if (!words) {
-        return fmt::format("at byte {} of the commands: {}", parser.position(), words.error().message);
+        return fmt::format("at byte {} of the commands: {}", parser.position(),
+                           words.error().message);
       }
       progress.show(source.position(), applied_changes());
       got = source.read(buffer.data(), buffer.size());
@@ -235,7 +236,8 @@ int import_append_only_folder(Session& session, const Invocation& call, const st
   }
   const auto files = append_only_files(path);
   if (!files) {
-    return fail(globals, import_failure(fmt::format("import: {}: {}", path, files.error().message)));
+    return fail(globals,
+                import_failure(fmt::format("import: {}: {}", path, files.error().message)));
   }
   std::vector<ByteSource> sources;  // open all before the first is loaded
   for (const fs::path& file : *files) {

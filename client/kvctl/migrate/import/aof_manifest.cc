@@ -58,7 +58,8 @@ Expected<std::vector<fs::path>> files_of(const fs::path& manifest) {
     }
     const std::int64_t place = type == "b" ? place_of_base : *number;
     if (type != "h" && !files.emplace(place, manifest.parent_path() / facts["file"]).second) {
-      return errors::invalid(fmt::format("the line '{}' names a second file for the same position", line));
+      return errors::invalid(
+          fmt::format("the line '{}' names a second file for the same position", line));
     }
   }
   if (files.empty()) {
@@ -78,7 +79,8 @@ bool is_append_only_folder(const std::string& path) { return !manifests_of(path)
 Expected<std::vector<fs::path>> append_only_files(const std::string& path) {
   const std::vector<std::string> manifests = manifests_of(path);
   if (manifests.size() != 1) {
-    return errors::invalid(fmt::format("it has the files of {} servers; name the manifest of one: {}",
+    return errors::invalid(
+        fmt::format("it has the files of {} servers; name the manifest of one: {}",
                     manifests.size(), fmt::join(manifests, ", ")));
   }
   return files_of(manifests.front());

@@ -13,8 +13,8 @@
 #include "client/kvctl/migrate/load/import_messages.h"
 #include "client/kvctl/migrate/load/import_options.h"
 #include "client/kvctl/redis/replication/rdb_reader.h"
-#include "common/text/hex.h"
 #include "common/error.h"
+#include "common/text/hex.h"
 
 namespace starling::cli {
 namespace {
@@ -22,9 +22,8 @@ namespace {
 using migration::LeftOut;
 using migration::RedisPart;
 
-Expected<migration::RdbSummary> read_dump(ByteSource& source,
-                                                            const Selection& selection,
-                                                            const migration::TakePart& take) {
+Expected<migration::RdbSummary> read_dump(ByteSource& source, const Selection& selection,
+                                          const migration::TakePart& take) {
   auto summary =
       migration::read_rdb([&](char* to, std::size_t size) { return source.read(to, size); },
                           {.may_continue = true, .is_wanted = selection.filter()}, take);
@@ -40,10 +39,9 @@ struct DumpJournal {
   std::uint64_t loaded_keys = 0;  // by an earlier run
 };
 
-Expected<migration::RdbSummary> load_keys(ByteSource& source,
-                                                            const ImportOptions& options,
-                                                            const DumpJournal& at,
-                                                            ClusterLoader& loader, Intake& intake) {
+Expected<migration::RdbSummary> load_keys(ByteSource& source, const ImportOptions& options,
+                                          const DumpJournal& at, ClusterLoader& loader,
+                                          Intake& intake) {
   Progress progress(source.size());
   std::uint64_t keys = 0;  // expired ones count, too, so that a later run counts the same
   std::uint64_t expired = 0;
@@ -137,9 +135,10 @@ int import_dump_of_redis(Session& session, const Invocation& call, const std::st
   }
   const auto again = checked ? source.rewind() : Expected<void>();
   if (!checked || !again) {
-    return fail(globals, import_failure(fmt::format("import: {}: {}", path,
-                                                    checked ? again.error().message : checked.error().message),
-                                        "nothing was loaded; `redis-check-rdb` tells more"));
+    return fail(globals, import_failure(
+                             fmt::format("import: {}: {}", path,
+                                         checked ? again.error().message : checked.error().message),
+                             "nothing was loaded; `redis-check-rdb` tells more"));
   }
   if (const auto failure = prepare_to_replace(*options, {checked->stream})) {
     return fail(globals, *failure);

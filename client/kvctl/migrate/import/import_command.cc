@@ -120,7 +120,8 @@ int import_foreign_text(Session& session, const Invocation& call, ByteSource& so
   if (form == TextForm::table) {
     auto header = table.header(shape ? &*shape : nullptr);
     if (!header) {
-      return fail(globals, import_failure("import: " + header.error().message, "fix the first row"));
+      return fail(globals,
+                  import_failure("import: " + header.error().message, "fix the first row"));
     }
     if (table.title_lines() > 0) {
       print_import_note(fmt::format("skipping the title above the column names, up to line {}",

@@ -36,7 +36,8 @@ Expected<Selection::Databases> Selection::parse_databases(std::string_view text)
           whole, target));
     }
     if (!databases.emplace(static_cast<std::uint32_t>(*from), target).second) {
-      return errors::invalid(fmt::format("--db {}: database {} can only go to one place", whole, *from));
+      return errors::invalid(
+          fmt::format("--db {}: database {} can only go to one place", whole, *from));
     }
   }
   return databases;

@@ -8,9 +8,9 @@
 #include <string_view>
 #include <utility>
 
+#include "common/error.h"
 #include "common/text/glob.h"
 #include "wire/shard/slots.h"
-#include "common/error.h"
 
 namespace starling::cli {
 

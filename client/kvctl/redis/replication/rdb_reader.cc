@@ -281,7 +281,7 @@ class DumpReader {
 }  // namespace
 
 Expected<RdbSummary> read_rdb(const ReadBytes& read, const RdbOptions& options,
-                                                const TakePart& take) {
+                              const TakePart& take) {
   return DumpReader(read, options, take).run();
 }
 

@@ -9,8 +9,8 @@
 
 #include "client/kvctl/redis/redis_part.h"
 #include "client/kvctl/redis/replication/slot_imports.h"
-#include "wire/rdb/input.h"
 #include "common/error.h"
+#include "wire/rdb/input.h"
 
 namespace starling::migration {
 
@@ -45,8 +45,7 @@ struct RdbOptions {
 // bounds the memory, not the lengths that it claims. The checksum is at the end of the file. So
 // read the file once to verify it, and a second time to load it. The error is a sentence with the
 // position in the file.
-[[nodiscard]] Expected<RdbSummary> read_rdb(const ReadBytes& read,
-                                                              const RdbOptions& options,
-                                                              const TakePart& take);
+[[nodiscard]] Expected<RdbSummary> read_rdb(const ReadBytes& read, const RdbOptions& options,
+                                            const TakePart& take);
 
 }  // namespace starling::migration

@@ -140,8 +140,8 @@ bool SlotImports::hold(std::uint32_t db, const Args& words) {
   return false;
 }
 
-Expected<void> SlotImports::replay(
-    const std::string& name, const std::function<bool(std::uint32_t db, Args words)>& visit) {
+Expected<void> SlotImports::replay(const std::string& name,
+                                   const std::function<bool(std::uint32_t db, Args words)>& visit) {
   const auto found = open_.find(name);
   if (found == open_.end()) {
     return {};
@@ -164,8 +164,7 @@ Expected<void> SlotImports::replay(
       return errors::prefixed("a temporary file is corrupt: ", words.error());
     }
   }
-  return changes.error().empty() ? Expected<void>()
-                                 : errors::system(changes.error());
+  return changes.error().empty() ? Expected<void>() : errors::system(changes.error());
 }
 
 }  // namespace starling::migration

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "common/error.h"
 #include "crdt/cell.h"
 #include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
@@ -15,7 +16,6 @@
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/memtable/cells/counts.h"
 #include "storage/store.h"
-#include "common/error.h"
 
 namespace starling::replica {
 
@@ -104,8 +104,9 @@ class SnapshotReader {
     auto value = key ? decode_stored(key->cell.kind(), stored, origins_)
                      : Expected<CellValue>(errors::corrupt("corrupt key"));
     if (!value) {
-      fail({StoreError::Code::corruption,
-            "a stored cell does not decode (" + value.error().message + "); the disk is likely corrupt"});
+      fail({StoreError::Code::corruption, "a stored cell does not decode (" +
+                                              value.error().message +
+                                              "); the disk is likely corrupt"});
       return std::nullopt;
     }
     return SnapshotRow{std::string(stored_key), *key, std::move(*value),

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/error.h"
 #include "common/text/json_writer.h"
 #include "common/try.h"
 #include "crdt/varint.h"
@@ -10,7 +11,6 @@
 #include "server/replica/base/row_keys.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/memtable/stored/stored_object.h"
-#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -165,9 +165,8 @@ void StateCheck::check_row(const RowIterator& row) {
       std::string other = object_->prefix;
       append_cell_name(other, half);
       const auto stored = snapshot_.get(other);
-      const auto twin = stored && *stored
-                            ? decode_stored(half.kind(), **stored, origins_)
-                            : Expected<CellValue>(empty_cell(half.kind()));
+      const auto twin = stored && *stored ? decode_stored(half.kind(), **stored, origins_)
+                                          : Expected<CellValue>(empty_cell(half.kind()));
       return twin && is_present(*twin);
     });
   }

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "common/error.h"
 #include "common/try.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
@@ -13,7 +14,6 @@
 #include "server/replica/checkpoint/transfer/peer_rows.h"
 #include "server/replica/checkpoint/transfer/transfer_indexer.h"
 #include "server/replica/conflicts/conflict_finder.h"
-#include "common/error.h"
 
 namespace starling::replica {
 namespace {
@@ -24,8 +24,7 @@ std::optional<CellKind> kind_of(std::string_view key) {
   return decoded ? std::optional(decoded->cell.kind()) : std::nullopt;
 }
 
-Expected<CellValue> cell_of(CellKind kind, std::string_view stored,
-                                              const OriginTable& origins) {
+Expected<CellValue> cell_of(CellKind kind, std::string_view stored, const OriginTable& origins) {
   return stored.empty() ? Expected<CellValue>(empty_cell(kind))
                         : decode_stored(kind, stored, origins);
 }
@@ -36,8 +35,8 @@ std::uint64_t number_of(std::uint64_t salt, std::string_view key, std::string_vi
                         const OriginTable& origins, std::string& scratch) {
   scratch = key;
   const auto kind = key < meta_prefix ? kind_of(key) : std::nullopt;
-  if (const auto value = kind ? cell_of(*kind, stored, origins)
-                              : Expected<CellValue>(errors::invalid(""))) {
+  if (const auto value =
+          kind ? cell_of(*kind, stored, origins) : Expected<CellValue>(errors::invalid(""))) {
     if (const auto* totals = std::get_if<OriginTotals>(&*value)) {
       for (const TotalPart& part : totals->parts()) {
         put_origin(scratch, part.origin);
@@ -226,8 +225,8 @@ StoreResult<void> StateComparison::pass_own(std::string_view key) {
 StoreResult<void> StateComparison::compare(std::string_view key, std::string_view own,
                                            std::string_view other) {
   const auto kind = kind_of(key);
-  const auto theirs = kind ? cell_of(*kind, other, theirs_.origins)
-                           : Expected<CellValue>(errors::invalid("key"));
+  const auto theirs =
+      kind ? cell_of(*kind, other, theirs_.origins) : Expected<CellValue>(errors::invalid("key"));
   if (!theirs && !other.empty()) {
     return undecodable_peer_row();
   }

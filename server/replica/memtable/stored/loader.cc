@@ -58,10 +58,10 @@ StoreResult<CellValue> Loader::decode(const ObjectKey& object, CellKind kind,
                                       std::string_view stored) const {
   auto value = decode_stored(kind, stored, table_.origins());
   if (!value) {
-    StoreError damaged{StoreError::Code::corruption, "a stored cell of key \"" +
-                                                         std::string(object.key) +
-                                                         "\" does not decode (" + value.error().message +
-                                                         "); the disk is likely corrupt"};
+    StoreError damaged{StoreError::Code::corruption,
+                       "a stored cell of key \"" + std::string(object.key) +
+                           "\" does not decode (" + value.error().message +
+                           "); the disk is likely corrupt"};
     store_.known_damage().note(encode_object_prefix(only_group, object), damaged.message);
     return std::unexpected(std::move(damaged));
   }

@@ -109,7 +109,7 @@ std::uint64_t copied_parts(const Object& object, const json::PartPlace& place) {
 }
 
 Expected<void> restore_document_part(Object& object, std::string_view text,
-                                                       const json::PartPlace& place) {
+                                     const json::PartPlace& place) {
   const auto value = TRY(json::parse(text));
   const auto write = [&] { write_document_part(object, value, place); };
   place.number == 0 ? object.replace_keeping_ttl(ObjectType::json, write) : write();

@@ -54,9 +54,9 @@ Expected<void> MemberFeatures::check_format_4() const {
     return {};
   }
   return errors::conflict("every member must know disk format 4, and " + member->name +
-                         (levels_.contains(member->node) ? " has not said so: upgrade it"
-                                                         : " has not met this node: start it") +
-                         ", or run `kvctl forget " + member->name + "`");
+                          (levels_.contains(member->node) ? " has not said so: upgrade it"
+                                                          : " has not met this node: start it") +
+                          ", or run `kvctl forget " + member->name + "`");
 }
 
 bool MemberFeatures::take_changed() { return std::exchange(levels_changed_, false); }

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
+#include "common/error.h"
 #include "server/replica/replication/link.h"
 #include "server/replica/replication/members/members.h"
 #include "server/replica/state_machine/group.h"
-#include "common/error.h"
 
 namespace starling::replica {
 

@@ -21,8 +21,7 @@ MemberRemoval::MemberRemoval(const Group& group, const OwnStatus& own, LinkTable
       connections_(connections),
       sealer_(sealer) {}
 
-Expected<void> MemberRemoval::forget(const std::vector<std::string>& names,
-                                                       bool force) {
+Expected<void> MemberRemoval::forget(const std::vector<std::string>& names, bool force) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
     const auto meant = TRY(unreachable_named(name));
@@ -30,7 +29,8 @@ Expected<void> MemberRemoval::forget(const std::vector<std::string>& names,
   }
   for (const wire::Member& member : away) {
     if (is_voter(member.node)) {
-      return errors::conflict(member.name +
+      return errors::conflict(
+          member.name +
           " is a voter of strong keys; name other voters first with `kvctl strong voters`");
     }
   }
@@ -40,7 +40,8 @@ Expected<void> MemberRemoval::forget(const std::vector<std::string>& names,
   }
   for (const wire::Member& member : away) {
     if (const std::string sign = sign_of_life(member.node); !sign.empty() && !force) {
-      return errors::conflict(member.name + " may still serve clients: " + sign +
+      return errors::conflict(
+          member.name + " may still serve clients: " + sign +
           "; repair the network or stop that node first, or expel it for good with --force");
     }
   }
@@ -78,8 +79,7 @@ void MemberRemoval::forget_long_away(Now now) {
   }
 }
 
-Expected<void> MemberRemoval::check_split_halves(
-    const std::vector<wire::Member>& away) const {
+Expected<void> MemberRemoval::check_split_halves(const std::vector<wire::Member>& away) const {
   const SplitPlan* const plan = group_.shard().plan();
   if (plan == nullptr || mutant("last_of_half_forgotten")) {
     return {};
@@ -90,8 +90,8 @@ Expected<void> MemberRemoval::check_split_halves(
   for (const ShardHalf* half : {&plan->stays, &plan->moves}) {
     if (std::ranges::all_of(half->members, is_gone)) {
       return errors::conflict("the split would have no member for shard " + half->claim.name +
-                             "; join a new node first, and run `kvctl shard assign " +
-                             half->claim.name + "` there");
+                              "; join a new node first, and run `kvctl shard assign " +
+                              half->claim.name + "` there");
     }
   }
   return {};
@@ -134,14 +134,14 @@ Expected<void> MemberRemoval::check_majority() const {
   if (missed.size() < seen.size()) {
     return {};
   }
-  return errors::conflict("this node sees only " + std::to_string(seen.size()) + " of " +
+  return errors::conflict(
+      "this node sees only " + std::to_string(seen.size()) + " of " +
       std::to_string(seen.size() + missed.size()) +
       " members: if it is partitioned, it would forget what others still have; run it on a node "
       "that sees more of them, or with --force if they are gone for good");
 }
 
-Expected<std::vector<wire::Member>> MemberRemoval::unreachable_named(
-    std::string_view name) const {
+Expected<std::vector<wire::Member>> MemberRemoval::unreachable_named(std::string_view name) const {
   std::vector<wire::Member> away;
   bool replaced = false;  // by a connected member with the same name
   for (const wire::Member& member : members_.all()) {
@@ -156,13 +156,14 @@ Expected<std::vector<wire::Member>> MemberRemoval::unreachable_named(
     }
   }
   if (away.empty()) {
-    return errors::unknown("no member called \"" + std::string(name) +
+    return errors::unknown(
+        "no member called \"" + std::string(name) +
         "\" is unreachable; `kvctl status` lists them, and a connected member cannot be forgotten");
   }
   if (away.size() > 1 && !replaced) {
     return errors::conflict("several members called \"" + std::string(name) +
-                           "\" are unreachable; one may have taken the place of another: give its "
-                           "node id, as in `kvctl status -o json`");
+                            "\" are unreachable; one may have taken the place of another: give its "
+                            "node id, as in `kvctl status -o json`");
   }
   return away;
 }

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/error.h"
 #include "server/replica/replication/connections.h"
 #include "server/replica/replication/link.h"
 #include "server/replica/replication/members/members.h"
@@ -13,7 +14,6 @@
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/replication/seals/sealer.h"
 #include "server/replica/state_machine/group.h"
-#include "common/error.h"
 
 namespace starling::replica {
 
@@ -30,12 +30,10 @@ class MemberRemoval {
   // health no longer reports them. A forgotten node that returns is refused.
   // A node that does not reach a majority of the members needs `force`. After an error, which is a
   // text for people, no member is forgotten.
-  [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names,
-                                                        bool force);
+  [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names, bool force);
   void forget_long_away(Now now);
   // Fails if a half of a planned split has no members besides `away`.
-  [[nodiscard]] Expected<void> check_split_halves(
-      const std::vector<wire::Member>& away) const;
+  [[nodiscard]] Expected<void> check_split_halves(const std::vector<wire::Member>& away) const;
   // The reason to think that a member without a link to this node still runs; empty if there is
   // none.
   [[nodiscard]] std::string sign_of_life(std::uint64_t node) const;
@@ -44,8 +42,7 @@ class MemberRemoval {
  private:
   [[nodiscard]] Expected<void> check_majority() const;
   // The unreachable members with this name or node id.
-  [[nodiscard]] Expected<std::vector<wire::Member>> unreachable_named(
-      std::string_view name) const;
+  [[nodiscard]] Expected<std::vector<wire::Member>> unreachable_named(std::string_view name) const;
   // The link of a peer that reports a connection to `node`; null if there is none.
   [[nodiscard]] const Link* link_connected_to(std::uint64_t node) const;
   [[nodiscard]] bool is_unreachable_for_all(std::uint64_t node, Now now);

@@ -97,8 +97,7 @@ bool Membership::has_member_among(const NodeIds& nodes) const {
   });
 }
 
-Expected<std::uint64_t> Membership::ready_member_named(
-    const std::string& name) const {
+Expected<std::uint64_t> Membership::ready_member_named(const std::string& name) const {
   NodeIds found;
   for (const wire::Member& member : members_.all()) {
     const Link* const link = links_.to(member.node);
@@ -108,8 +107,8 @@ Expected<std::uint64_t> Membership::ready_member_named(
   }
   if (found.size() != 1) {
     return errors::conflict((found.empty() ? "no connected and ready member is called \""
-                                          : "several members are called \"") +
-                           name + "\"; `kvctl status` lists them");
+                                           : "several members are called \"") +
+                            name + "\"; `kvctl status` lists them");
   }
   return found.front();
 }

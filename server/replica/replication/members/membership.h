@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "common/error.h"
 #include "server/replica/base/config.h"
 #include "server/replica/replication/link.h"
 #include "server/replica/replication/members/members.h"
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/state_machine/group.h"
-#include "common/error.h"
 
 namespace starling::replica {
 
@@ -33,8 +33,7 @@ class Membership {
   // Removes the members of the other half of a split.
   void drop_departed();
   [[nodiscard]] bool has_member_among(const NodeIds& nodes) const;
-  [[nodiscard]] Expected<std::uint64_t> ready_member_named(
-      const std::string& name) const;
+  [[nodiscard]] Expected<std::uint64_t> ready_member_named(const std::string& name) const;
   // True at exactly one of the connected members. That member does the work that is needed only
   // once.
   [[nodiscard]] bool is_first_ready_member() const;

@@ -115,8 +115,7 @@ class FieldCollector : public PlainJson::json_sax_t {
   std::vector<std::unordered_set<std::string>> names_;  // of the objects that are open
 };
 
-Expected<ImportLine> member(const std::string& key, FieldCollector& value,
-                                              std::uint8_t db) {
+Expected<ImportLine> member(const std::string& key, FieldCollector& value, std::uint8_t db) {
   Command fill{.code = CommandCode::set, .db = db, .key = key, .args = {}};
   if (value.kind != 's') {
     fill.code = value.kind == '{' ? CommandCode::hash_set : CommandCode::list_push;
@@ -233,7 +232,8 @@ bool JsonRecords::next_value(Record& record, bool has_shape) {
     return true;
   }
   if (outer_ == Outer::none && !has_shape) {
-    record.content = errors::invalid("another value follows the object whose names are the keys; if each object is a record, "
+    record.content = errors::invalid(
+        "another value follows the object whose names are the keys; if each object is a record, "
         "name the field of its key with --key");
     return true;
   }

@@ -27,7 +27,6 @@ struct ImportLine {
 
 // A line looks like {"db":0,"key":"tags","type":"set","value":["a","b"],"ttl_ms":5000}. `db` is the
 // database of a line without "db". The error describes the problem, without the line number.
-[[nodiscard]] Expected<ImportLine> parse_ndjson(std::string_view line,
-                                                                  std::uint8_t db);
+[[nodiscard]] Expected<ImportLine> parse_ndjson(std::string_view line, std::uint8_t db);
 
 }  // namespace starling::cli

@@ -166,7 +166,8 @@ Expected<void> TableRecords::split(Row& row) const {
       rest.remove_prefix(1);
       rest.remove_prefix(std::min(rest.find_first_not_of(' '), rest.size()));
       if (!rest.empty() && rest.front() != separator_) {
-        return errors::invalid("text follows a closing quote; a quote within a cell is written "
+        return errors::invalid(
+            "text follows a closing quote; a quote within a cell is written "
             "twice");
       }
     } else {
@@ -243,8 +244,7 @@ std::vector<std::string> TableRecords::names_in(const Row& header) {
   return names;
 }
 
-Expected<std::vector<std::string>> TableRecords::header(
-    const RecordShape* shape) {
+Expected<std::vector<std::string>> TableRecords::header(const RecordShape* shape) {
   const auto next_line = [&] {
     const std::string_view text = source_.peek(64u << 10);
     return std::string(text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1));
@@ -280,7 +280,8 @@ Expected<std::vector<std::string>> TableRecords::header(
   names_ = names_in(**names);
   for (const std::string& name : names_) {
     if (!name.empty() && std::ranges::count(names_, name) > 1) {
-      return errors::invalid(with_line((*names)->line, fmt::format("two columns have the name \"{}\"", name)));
+      return errors::invalid(
+          with_line((*names)->line, fmt::format("two columns have the name \"{}\"", name)));
     }
   }
   return names_;

@@ -25,8 +25,7 @@ class TableRecords {
   explicit TableRecords(ByteSource& source) : source_(source) {}
 
   // The names of the columns. `shape` may be null. The error is a sentence with the line.
-  [[nodiscard]] Expected<std::vector<std::string>> header(
-      const RecordShape* shape);
+  [[nodiscard]] Expected<std::vector<std::string>> header(const RecordShape* shape);
   // The last line of the title that `header` has skipped; 0 without one.
   [[nodiscard]] std::uint64_t title_lines() const { return title_lines_; }
   // False at the end.
