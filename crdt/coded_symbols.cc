@@ -58,6 +58,7 @@ void CodedSymbols::add(std::uint64_t number) {
 // Peeling: a symbol with only one number reveals that number. The number is then removed from all
 // its other symbols, which may leave one number in those.
 std::optional<CodedSymbols::Difference> CodedSymbols::against(const CodedSymbols& other) const {
+  STARLING_CHECK(size() == other.size());
   std::vector<Symbol> left(symbols_);
   for (std::size_t i = 0; i < left.size(); ++i) {
     left[i].sum ^= other.symbols_[i].sum;
@@ -103,6 +104,7 @@ std::optional<CodedSymbols::Difference> CodedSymbols::against(const CodedSymbols
 // that count is p (1 - p) times the size of the difference (as in Alon, Matias, Szegedy, STOC
 // 1996).
 double CodedSymbols::estimate_difference(const CodedSymbols& other) const {
+  STARLING_CHECK(size() == other.size());
   const auto surplus = [&](std::size_t i) {
     return static_cast<double>(symbols_[i].count - other.symbols_[i].count);
   };

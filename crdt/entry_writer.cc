@@ -4,6 +4,7 @@
 #include <string_view>
 #include <variant>
 
+#include "common/check.h"
 #include "crdt/entry_format.h"
 #include "crdt/types/total_codec.h"
 
@@ -226,6 +227,7 @@ class EntryWriter {
 }  // namespace
 
 void encode_entry(const Entry& entry, OriginStream& stream, std::string& out) {
+  STARLING_CHECK(entry.first == stream.n + 1);
   const std::size_t begin = out.size();
   EntryWriter(entry.origin, stream).write(entry, out);
   move_behind(stream, entry, std::string_view(out).substr(begin));

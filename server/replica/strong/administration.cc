@@ -4,6 +4,7 @@
 #include <charconv>
 #include <utility>
 
+#include "common/check.h"
 #include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "server/raft/codec.h"
@@ -293,6 +294,7 @@ bool Administration::is_confirmed() const {
 }
 
 void Administration::act_on_confirmations(Now now) {
+  STARLING_CHECK(group_.strong().settings());
   const strong::Settings& applied = *group_.strong().settings();
   const bool renews = std::ranges::any_of(confirmations_, [&](const auto& one) {
     return one.second.abstains && one.second.settings == group_.strong().settings_dot();

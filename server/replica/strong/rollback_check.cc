@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/check.h"
 #include "crdt/mutants.h"
 #include "server/replica/pending_effects.h"
 #include "server/replica/replication/replicator.h"
@@ -27,6 +28,7 @@ RollbackCheck::Witnessed& RollbackCheck::witnessed(const Origin& voter) {
 }
 
 void RollbackCheck::follow_voters() {
+  STARLING_CHECK(group_.strong().settings());
   const strong::Settings& settings = *group_.strong().settings();
   std::erase_if(voters_, [&](const auto& one) { return !settings.is_voter(one.first); });
   for (const std::uint64_t node : settings.voters) {
