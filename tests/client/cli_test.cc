@@ -287,7 +287,7 @@ TEST_CASE("answers as JSON") {
         R"({"key":"k","result":[["f",{"b64":"/w=="}]]})");
 }
 
-TEST_CASE("what goes to a terminal cannot drive it") {
+TEST_CASE("control characters are escaped before they reach a terminal") {
   CHECK(escaped("plain ünïcode ✓") == "plain ünïcode ✓");
   CHECK(escaped("\x1b[31m\n\t\r\x7f") == "\\x1b[31m\\n\\t\\r\\x7f");
   CHECK(escaped("\xff\xc2\x9b") == "\\xff\\xc2\\x9b");

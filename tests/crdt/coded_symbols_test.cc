@@ -37,7 +37,7 @@ Sets sets(std::size_t same, std::size_t different, std::size_t symbols, std::uin
   return sets;
 }
 
-TEST_CASE("what two sets differ in is read off twice as many symbols, however large they are") {
+TEST_CASE("the difference of two sets decodes from twice as many symbols, at any set size") {
   for (const std::size_t different : {0u, 1u, 2u, 10u, 100u, 3000u}) {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
       CAPTURE(different);

@@ -95,7 +95,7 @@ TEST_CASE("the target of an entry is found without its stream") {
   }
 }
 
-TEST_CASE("whatever decodes is written back with the same bytes") {
+TEST_CASE("every entry that decodes encodes to the same bytes") {
   check_property("entries are canonical", 20'000, [] {
     OriginStream stream;
     const Entry before = random_entry(origin_of(9), stream);

@@ -19,7 +19,7 @@ TEST_CASE("a clock ticks forward although wall time stands still or goes back") 
   CHECK(hlc_unix_ms(third) == 1000);
 }
 
-TEST_CASE("what happens after a timestamp was seen is later than it") {
+TEST_CASE("an event after a seen timestamp gets a later timestamp") {
   HybridClock clock;
   clock.observe(hlc_at(1400), 1000);
   CHECK(clock.tick(1000) > hlc_at(1400));

@@ -42,7 +42,7 @@ TEST_CASE("two producers that take turns need no longer positions, at either end
   }
 }
 
-TEST_CASE("what is typed at one place, forwards or backwards, needs one step more") {
+TEST_CASE("consecutive insertions at one place, in either direction, need only one more step") {
   for (const bool backwards : {false, true}) {
     const std::string left = placed({}, {}, {a, 1});
     const std::string right = placed(left, {}, {a, 2});

@@ -51,7 +51,7 @@ TEST_CASE("an ID above all entries also skips those that come later") {
   CHECK(group.has_delivered({4, 0}, written({on_b, 1000})));
 }
 
-TEST_CASE("what two nodes have delivered is united, slot by slot") {
+TEST_CASE("the deliveries of two nodes merge slot by slot") {
   StreamGroup group = StreamGroup::begin_at({{1, 0}, seen(1, 0)}, 0, 7);
   StreamGroup at_a = group;
   StreamGroup at_b = group;

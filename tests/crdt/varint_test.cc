@@ -82,7 +82,7 @@ TEST_CASE("fixed-width numbers sort as bytes") {
   CHECK(small < great);
 }
 
-TEST_CASE("whatever varint is accepted is written back with the same bytes") {
+TEST_CASE("every accepted varint encodes to the same bytes") {
   check_property("varints are canonical", 20'000, [] {
     const auto bytes = *rc::gen::container<std::string>(rc::gen::arbitrary<char>());
     ByteReader in(bytes);

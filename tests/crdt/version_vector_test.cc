@@ -39,7 +39,7 @@ TEST_CASE("a version vector never goes back") {
   CHECK(v.components().size() == 1);
 }
 
-TEST_CASE("what is read in order is appended, and nothing else") {
+TEST_CASE("append accepts only an unsealed origin that sorts last, with n above 0") {
   VersionVector v;
   v.seal(3, 5);
   CHECK(v.append({origin_of(1, 2), 7}));

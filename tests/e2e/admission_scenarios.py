@@ -1,4 +1,4 @@
-"""Who may become a member, and the guards of repair, restore and shard forget. The simulator has each joiner on each path."""
+"""The admission of new members, and the guards of repair, restore and shard forget. The simulator has each joiner on each path."""
 
 import contextlib
 import json

@@ -375,9 +375,9 @@ void check_read(const Format& format) {
   CHECK(reads > 4);
 }
 
-TEST_CASE("what is written to a disk are the bytes of format 1") { check_written(format_1); }
+TEST_CASE("the store writes exactly the bytes of format 1") { check_written(format_1); }
 
-TEST_CASE("what earlier versions have written in format 1 is read, and means the same") {
+TEST_CASE("data that earlier versions wrote in format 1 is read with the same meaning") {
   check_read(format_1);
 }
 
@@ -387,7 +387,7 @@ TEST_CASE("TTLs of hash fields are written to a disk as the bytes of format 2") 
   check_written(format_2_of_fields);
 }
 
-TEST_CASE("what earlier versions have written in format 2 is read, and means the same") {
+TEST_CASE("data that earlier versions wrote in format 2 is read with the same meaning") {
   check_read(format_2);
   check_read(format_2_of_fields);
 }

@@ -223,11 +223,11 @@ TEST_CASE("a record proves what was synced before it, however far the outside po
     }
   }
   write_file(dir / "data" / "outside", encode_position(1));
-  SUBCASE("what was synced is missing") {
+  SUBCASE("synced records are missing") {
     tamper(dir / "data", 4);
     CHECK_SAYS(refusal(dir / "data"), "no valid record at 4 of 1..9");
   }
-  SUBCASE("what was not synced is missing") {
+  SUBCASE("unsynced records are missing") {
     tamper(dir / "data", 7);
     CHECK(open(dir / "data")->bounds().last == 6);
   }

@@ -62,7 +62,7 @@ TEST_CASE("a newer format is refused and not touched") {
   CHECK_SAYS(message, "format 5");
 }
 
-TEST_CASE("what was written before format 1 is refused and not touched") {
+TEST_CASE("a directory from before format 1 is refused and left unchanged") {
   TempDir dir;
   fill(dir / "data", 3, 2);
   for (const auto* text :

@@ -21,7 +21,7 @@ namespace {
 namespace fs = std::filesystem;
 using std::chrono::steady_clock;
 
-TEST_CASE("what memory does not have is far, until somebody has waited for the disk") {
+TEST_CASE("an uncached row answers would_block until a blocking read has loaded it") {
   const TempDir dir;
   {
     const auto store = open(dir.path());
@@ -86,7 +86,7 @@ TEST_CASE("the store's own rows are closed to others") {
   CHECK_FALSE(writer->put(std::string(store_prefix) + "W", "").has_value());
 }
 
-TEST_CASE("what was appended and not synced survives a closed process") {
+TEST_CASE("unsynced records survive the end of the process") {
   TempDir dir;
   must(open(dir / "data")->append(1, "a"));
   CHECK(must(open(dir / "data")->read_record(1)) == "a");

@@ -349,7 +349,7 @@ TEST_CASE_TEMPLATE("rows put aside are read back in order, and are no part of th
   CHECK(rows_of(store).empty());
 }
 
-TEST_CASE_TEMPLATE("what the log takes is known, about, from any position on", Harness,
+TEST_CASE_TEMPLATE("log_bytes estimates the size of the log behind any position", Harness,
                    EVERY_STORE) {
   Harness harness;
   Store& store = harness.store();

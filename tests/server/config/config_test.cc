@@ -136,7 +136,7 @@ TEST_CASE("every flag arrives") {
   CHECK(config->trace_one_in == 100);
 }
 
-TEST_CASE("what is refused is refused with flag, value and what is allowed") {
+TEST_CASE("a configuration error names the flag, the value and the allowed values") {
   const std::vector<Refused> table{
       {{}, "--data \"\" is required"},
       {{"--data", ""}, "--data \"\" is required"},

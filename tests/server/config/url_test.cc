@@ -17,7 +17,7 @@ TEST_CASE("URLs come back as they are written") {
   CHECK(to_string(*parse_url("https://[::1]:4318/x")) == "https://[::1]:4318/x");
 }
 
-TEST_CASE("what is no URL of a server is refused with a reason") {
+TEST_CASE("an invalid server URL is refused with a reason") {
   for (const std::string text :
        {"", "collector:4318", "http://", "http:///v1", "http://:80", "http://h:99999", "http://h:x",
         "http://user:secret@h:80", "http://h:80/a b", "http://h:80/\r\nX: y", "ftp://h",

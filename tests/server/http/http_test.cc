@@ -204,7 +204,7 @@ TEST_CASE("a core that does not answer makes the node unready, not slow and not 
   CHECK(std::chrono::steady_clock::now() - begin < milliseconds(2500));
 }
 
-TEST_CASE("what is not there or not allowed is refused with a status") {
+TEST_CASE("a missing page or a forbidden request gets an error status") {
   Bench bench;
   bench.serve(ready_status());
   struct Row {

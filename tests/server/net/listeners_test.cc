@@ -159,7 +159,7 @@ TEST_CASE("a command of a later version is refused by itself, and the connection
   CHECK(bench.core.of<replica::ClientRequest>().size() == 1);
 }
 
-TEST_CASE("who does not greet in time is sent away") {
+TEST_CASE("a client that sends no ClientHello within the timeout is disconnected") {
   ClientBench bench;
   const auto silent = bench.connects();
   const auto polite = bench.connects_and_greets();
@@ -338,7 +338,7 @@ TEST_CASE("draining answers what is in flight, then closes") {
   CHECK(client_messages(busy->sent).size() == 2);
 }
 
-TEST_CASE("what a client asks while the tick is full waits in line for the next") {
+TEST_CASE("requests that arrive during a full tick wait in order for the next tick") {
   ClientBench bench;
   const auto first = bench.connects_and_greets();
   const auto second = bench.connects_and_greets();

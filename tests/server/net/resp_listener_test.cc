@@ -84,7 +84,7 @@ TEST_CASE("however much one client has asked for, another is answered within thr
   }
 }
 
-TEST_CASE("who waits is not read from until it has been served, whatever it had begun to say") {
+TEST_CASE("a waiting client is not read until it is served, even with half a request sent") {
   RespBench bench;
   const auto greedy = bench.connects();
   const auto other = bench.connects();
@@ -229,7 +229,7 @@ TEST_CASE("row 22: who does not read is not served, and cut off alone after a mi
   CHECK(bench.answers(*other, "PING") == "+PONG\r\n");
 }
 
-TEST_CASE("who subscribes and does not read is cut off at the limit") {
+TEST_CASE("a subscriber that does not read is disconnected at the output limit") {
   RespListener::Limits limits;
   limits.unsent = 1000;
   RespBench bench(limits);
@@ -244,7 +244,7 @@ TEST_CASE("who subscribes and does not read is cut off at the limit") {
   CHECK(bench.rejected(Rejection::slow_reader) == 1);
 }
 
-TEST_CASE("who asks for more than may be unsent gets all of it, as fast as it reads") {
+TEST_CASE("a client that reads gets all replies, even if their sum exceeds the output limit") {
   RespListener::Limits limits;
   limits.unsent = 10u << 20;
   RespBench bench(limits);
@@ -303,7 +303,7 @@ TEST_CASE("a client may send its whole pipeline before it reads the first reply"
   }
 }
 
-TEST_CASE("who goes while something holds it up is not waited for any longer than that") {
+TEST_CASE("a client that hangs up during a pause is answered and closed when the pause ends") {
   RespBench bench;
   const auto other = bench.connects();
   const auto leaver = bench.connects();
@@ -368,7 +368,7 @@ TEST_CASE("rows 2 to 15: strangers are counted, and the log names them but not w
   CHECK(log.find("secret") == std::string::npos);
 }
 
-TEST_CASE("what asks for much and reads nothing takes no more memory than it may") {
+TEST_CASE("the replies for a client that does not read stay within the memory limit") {
   RespListener::Limits limits;
   limits.unsent = 10u << 20;
   RespBench bench(limits);

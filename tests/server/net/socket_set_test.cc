@@ -148,7 +148,7 @@ TEST_CASE("a session may drop another connection that has something to say in th
   CHECK(calls == 1);
 }
 
-TEST_CASE("who is taken out of the set is told nothing more, in the same turn neither") {
+TEST_CASE("a socket that is removed from the set gets no more events, even in the same turn") {
   struct Taker final : SocketSet::Member {
     void ready(std::uint32_t) override {
       ++told;
@@ -192,7 +192,7 @@ TEST_CASE("a session may drop its own connection while it is told of bytes") {
   CHECK(error == asio::error::eof);
 }
 
-TEST_CASE("what the socket does not take at once follows as the other side reads") {
+TEST_CASE("bytes that do not fit into the socket are sent as the other side reads") {
   Loop loop;
   Pair pair(loop.context, loop.sockets);
   const std::string much(32 << 20, 'x');
@@ -215,7 +215,7 @@ TEST_CASE("what the socket does not take at once follows as the other side reads
   CHECK(pair.connection->unsent() == 0);
 }
 
-TEST_CASE("what is put behind a turn runs once all that were ready have been told") {
+TEST_CASE("a deferred task runs after all ready sockets have got their events") {
   Loop loop;
   Pair one(loop.context, loop.sockets);
   Pair two(loop.context, loop.sockets);

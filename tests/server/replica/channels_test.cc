@@ -101,7 +101,7 @@ TEST_CASE("a large message does not wait for the acknowledgement of a small one"
   }
 }
 
-TEST_CASE("who stops listening is not told any more, but others of that channel are") {
+TEST_CASE("a node gets the messages of a channel until its last subscriber leaves") {
   TestCluster cluster;
   meet(cluster, {"b"});
   channels(cluster, "b").listen("news");
@@ -128,7 +128,7 @@ TEST_CASE("a node that connects anew is told what is listened to") {
   CHECK(heard(cluster, "b") == Texts{"news: again"});
 }
 
-TEST_CASE("what is published while a node is unreachable is not kept for it") {
+TEST_CASE("messages published while a node is unreachable are not kept for it") {
   TestCluster cluster;
   meet(cluster, {"b"});
   channels(cluster, "b").listen("news");
@@ -142,7 +142,7 @@ TEST_CASE("what is published while a node is unreachable is not kept for it") {
 }
 
 // Applications rely on this when they write a key to say that they have subscribed.
-TEST_CASE("who has read what was written behind a subscription reaches the subscriber") {
+TEST_CASE("a subscription reaches a peer before the writes that follow it") {
   TestCluster cluster;
   meet(cluster, {"b"});
   channels(cluster, "b").listen("news");

@@ -14,7 +14,7 @@ std::vector<std::string> rows_from(TestGroup& group, const std::string& from,
   return keys;
 }
 
-TEST_CASE("what is stored at W has the digest of the prefix up to W, on every replica (I6)") {
+TEST_CASE("the state at W has the digest of the log up to W, on every replica (I6)") {
   TestGroup a(1);
   TestGroup b(2);
   a.run({set("text", "v"), incr("n", 7), set_add("s", {"x", "y"}), hash_incr("h", "f", 3)});
@@ -44,7 +44,7 @@ TEST_CASE("keys with the same hash are written in the order of their rows") {
   } while (std::ranges::next_permutation(keys).found);
 }
 
-TEST_CASE("what came and went since the checkpoint before is not even deleted") {
+TEST_CASE("a cell created and deleted between two checkpoints needs no delete on disk") {
   TestGroup a(1);
   a.run(set_add("s", {"stays"}));
   a.checkpoint();
@@ -55,7 +55,7 @@ TEST_CASE("what came and went since the checkpoint before is not even deleted") 
   CHECK(a.checkpoint().cells > 0);
 }
 
-TEST_CASE("what is written after the freeze belongs to the next checkpoint") {
+TEST_CASE("a write after the freeze belongs to the next checkpoint") {
   TestGroup a(1);
   a.run(set("k", "before"));
   const VersionVector at_freeze = a->applied();

@@ -65,7 +65,7 @@ TEST_CASE("lines come newest first, whatever the order in which they were noted"
   CHECK(keys(journal) == std::vector<std::string>{"k3", "k2", "k1"});
 }
 
-TEST_CASE("what is told again adds nothing, neither a line nor to the count") {
+TEST_CASE("a conflict that is reported twice is listed and counted once") {
   ConflictJournal journal({});
   journal.note(line(1));
   journal.note(line(1));

@@ -311,7 +311,7 @@ TEST_CASE("a large object is never in memory as a whole: its fields are told of 
   CHECK(lines(b).size() == 2);
 }
 
-TEST_CASE("who reads a cold conflict and answers it does not take it from the journal") {
+TEST_CASE("reading and overwriting a cold conflict leaves it in the journal") {
   Cold cold;
   cold.meet({set("k", "of a"), hash_set("h", {"f", "of a"})},
             {set("k", "of b"), hash_set("h", {"f", "of b"})});
@@ -320,19 +320,19 @@ TEST_CASE("who reads a cold conflict and answers it does not take it from the jo
   cold.b.run(del("h"));
   CHECK(lines(cold.b).size() == 2);
   const auto before = ids(cold.b);
-  SUBCASE("not even a crash does") {
+  SUBCASE("it survives a crash") {
     cold.b.restart();
     cold.b.checkpoint();
     CHECK(ids(cold.b) == before);
   }
-  SUBCASE("a checkpoint says nothing twice") {
+  SUBCASE("a checkpoint does not report it twice") {
     cold.b.checkpoint();
     CHECK(ids(cold.b) == before);
     CHECK(cold.b->conflicts().journal().count(ConflictClass::string) == 1);
   }
 }
 
-TEST_CASE("what the checkpoint job found is kept even if its file did not become state") {
+TEST_CASE("conflicts that a checkpoint found are kept even if its file is not ingested") {
   Cold cold;
   cold.meet({set("k", "of a")}, {set("k", "of b")});
   cold.b.failed_checkpoint();

@@ -46,7 +46,7 @@ struct Three : TestCluster {
   }
 };
 
-TEST_CASE("what was added and removed leaves no row on any node") {
+TEST_CASE("data that was added and removed leaves no row on any node") {
   Three cluster;
   for (int i = 0; i < 50; ++i) {
     const std::string key = "k" + std::to_string(i);

@@ -39,7 +39,7 @@ TEST_CASE("a row of the index names its key, and rows lie in the order of time")
   CHECK_FALSE(replica::decode_deadline_row("x"));
 }
 
-TEST_CASE("what is over is in no scan and no export, though nobody has killed it yet") {
+TEST_CASE("an expired key is in no scan and no export, even before it is deleted") {
   TestGroup group(1);
   const auto now = static_cast<std::int64_t>(group.now_ms);
   group.work([&](Transaction& transaction) {

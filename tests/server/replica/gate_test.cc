@@ -15,7 +15,7 @@ TEST_CASE("the next entry of its origin is applied, and V moves to its end") {
   CHECK(b.text(get("y")) == "2");
 }
 
-TEST_CASE("what is known is dropped, whole or in part") {
+TEST_CASE("known entries are dropped, whether they are all of a run or a part of it") {
   TestGroup a(1);
   TestGroup b(2);
   a.run(incr("n"));

@@ -60,7 +60,7 @@ TEST_CASE("places of a failed checkpoint are saved by the next one") {
   CHECK(written.read(0, 20).runs.size() == 10);
 }
 
-TEST_CASE("what was truncated is below the floor, and so is an origin nobody knows") {
+TEST_CASE("truncated entries and unknown origins are below the floor") {
   Written written;
   written.a.checkpoint();
   REQUIRE(written.a.store().truncate(6));

@@ -163,7 +163,7 @@ TEST_CASE("a list has the same ends whatever layers its elements lie in") {
   }
 }
 
-TEST_CASE("what is pushed and popped between two checkpoints leaves nothing in memory") {
+TEST_CASE("elements pushed and popped between two checkpoints leave nothing in memory") {
   TestGroup a(1);
   TestGroup b(2);
   push_words(a, ListEnd::right, {"first", "again", "again"});

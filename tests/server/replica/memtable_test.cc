@@ -85,7 +85,7 @@ TEST_CASE("eviction takes the clean cells of many objects of which each has one 
 }
 
 // A checkpoint still writes the change, and the disk has only the value from before it.
-TEST_CASE("what a read has joined with a frozen change stays in memory until that is written") {
+TEST_CASE("a cell that a read joined with a frozen change stays in memory until it is written") {
   TestGroup a(1);
   TestGroup b(2, small_objects(8, 12'000));
   const std::string text(100, 'x');
@@ -478,7 +478,7 @@ TEST_CASE("a key in use stays in memory while a large set passes through it") {
   CHECK(misses < 20);
 }
 
-TEST_CASE("what is left of deleted counters is on the disk and not in memory") {
+TEST_CASE("the tombstones of deleted counters are on disk and not in memory") {
   TestGroup a(1);
   TestGroup b(2);
   TestGroup away(3);

@@ -14,7 +14,7 @@ namespace {
 
 ObjectKey key_of(std::uint64_t i) { return {static_cast<std::uint8_t>(i % 3), std::to_string(i)}; }
 
-TEST_CASE("what the table has of an object is found until it is erased, and stays in its place") {
+TEST_CASE("an object entry is found until it is erased, and keeps its address") {
   std::mt19937_64 random(3);
   ObjectTable table;
   std::map<std::uint64_t, ObjectEntry*> model;

@@ -214,7 +214,7 @@ TEST_CASE("an id that names another request is refused, not answered wrongly") {
   CHECK(other.error().code == ErrorCode::bad_request);
 }
 
-TEST_CASE("what had no effect is not remembered: its retry is a first attempt") {
+TEST_CASE("a request without effect is not remembered: its retry is a first attempt") {
   TestGroup a(1);
   REQUIRE(a.execute({set_remove("s", {"nobody"})}, op));
   a.run(set_add("s", {"nobody", "else"}));

@@ -126,7 +126,7 @@ TEST_CASE("partition cuts off the member that has the name now") {
   }
 }
 
-TEST_CASE("who misses most of the others forgets nobody unless it is forced to") {
+TEST_CASE("a node that reaches no majority forgets a member only when forced") {
   TestCluster cluster;
   meet(cluster, {"b", "c"});
   const Command forget = command(CommandCode::forget, "", {"b"});
@@ -212,7 +212,7 @@ TEST_CASE("a third node says that two others have one name") {
   }));
 }
 
-TEST_CASE("who is unreachable for too long is forgotten by those who see most of the others") {
+TEST_CASE("nodes that reach a majority forget a member that is unreachable for too long") {
   Config config;
   config.away_limit = std::chrono::seconds(10);
   TestCluster cluster;

@@ -99,7 +99,7 @@ TEST_CASE("a lost push is pulled") {
   CHECK_FALSE(cluster.messages<wire::Pull>("b", "a").empty());
 }
 
-TEST_CASE("what its writer cannot give is pulled from the others, in turn") {
+TEST_CASE("entries that their origin cannot send are pulled from the other peers in turn") {
   TestCluster cluster;
   meet(cluster, {"b", "c", "d"});
   cluster.ask("d", command(CommandCode::partition, "", {}));
@@ -247,7 +247,7 @@ void write_unheard(TestCluster& cluster) {
   cluster.sent.clear();
 }
 
-TEST_CASE("who pulls before an answer has arrived gets no more than one of them (I8)") {
+TEST_CASE("repeated pulls before the first answer arrives get only one answer (I8)") {
   Config small;
   small.window_bytes = 10'000;
   TestCluster cluster;

@@ -14,7 +14,7 @@ TEST_CASE("nodes that name one other find all, and what one writes all read") {
   CHECK(cluster.text("b", get("k")) == "v");
 }
 
-TEST_CASE("who has answered with its digest has what that is of") {
+TEST_CASE("the digest of a peer also acknowledges the writes that it covers") {
   TestCluster cluster;
   meet(cluster, {"b"});
   cluster.network = [](const std::string&, const std::string&, wire::PeerMessage& message) {

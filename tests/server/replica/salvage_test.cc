@@ -51,7 +51,7 @@ struct Forgotten {
   }
 };
 
-TEST_CASE("what a forgotten node wrote alone is saved, once, as if it had come in time") {
+TEST_CASE("writes that only a forgotten node has are salvaged once, and merge as usual") {
   Forgotten forgotten([](TestCluster& cluster) {
     cluster.ask("c", incr("n", 5));
     cluster.ask("a", incr("n", 1));
@@ -142,7 +142,7 @@ TEST_CASE("the log of a refused node keeps what only it has, whatever the budget
 
 // c hears that the others have all its entries on their disks. It has not heard yet that they will
 // seal fewer.
-TEST_CASE("who is about to be refused keeps what others have sealed without it") {
+TEST_CASE("a node that is about to be refused keeps its writes beyond the seal") {
   Config config;
   config.checkpoint_age = std::chrono::hours(1);
   TestCluster cluster;
@@ -173,7 +173,7 @@ TEST_CASE("who is about to be refused keeps what others have sealed without it")
 
 // Nobody waits for the copy, because a process with its node id is connected. When it returns, no
 // log has what it lacks, and a join of the states would take its writes for removed.
-TEST_CASE("who wrote alone on a copied directory is refused instead of losing that") {
+TEST_CASE("a node with unreplicated writes on a copied directory is refused and keeps them") {
   Config config;
   config.log_budget_bytes = 0;
   config.checkpoint_age = std::chrono::hours(1);
@@ -324,7 +324,7 @@ TEST_CASE("two logs that hold the same entries give the same to be saved") {
   CHECK(log.salvaged() == copy.salvaged());
 }
 
-TEST_CASE("what two sides lack of one origin has two names if it is not the same") {
+TEST_CASE("salvages of different ranges of one origin have different names") {
   OldLog log;
   for (std::uint64_t n = 1; n <= 3; ++n) {
     log.add(old_increment({1, 5, 7}, n));

@@ -46,7 +46,7 @@ TEST_CASE("promises are the same after a restart") {
   CHECK_FALSE(SealPromises::decode(""));
 }
 
-TEST_CASE("what is sealed needs no promise") {
+TEST_CASE("a sealed origin needs no promise") {
   SealPromises promises;
   promises.close(1, 6, upto({{first, 3}, {second, 9}}));
   VersionVector sealed;

@@ -126,7 +126,7 @@ TEST_CASE("a transaction whose operations were taken may still be read from and 
   CHECK(transaction.take_ops().size() == 1);
 }
 
-TEST_CASE("what a transaction says it weighs is no less than its entry has bytes") {
+TEST_CASE("the size estimate of a transaction is at least the size of its entry") {
   TestGroup group(1);
   const auto check = [&](const std::function<void(Transaction&)>& work) {
     Transaction transaction = begin(group);

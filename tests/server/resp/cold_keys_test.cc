@@ -74,7 +74,7 @@ TEST_CASE("a cold read blocks only its own client") {
   CHECK_FALSE(patient->is_blocked());
 }
 
-TEST_CASE("whatever lies under a key, others run while the disk is read for it") {
+TEST_CASE("other clients run while a key of any type is read from disk") {
   const std::pair<std::string_view, std::string_view> answers[] = {
       {"GETBIT s 2", "1"},
       {"HGETALL h", "['f', 'v']"},

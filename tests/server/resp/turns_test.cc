@@ -223,7 +223,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.other.answer() == "100");
   }
 
-  TEST_CASE("who writes much rests while checkpoints are behind, and nobody else waits for them") {
+  TEST_CASE("a long write pauses while checkpoints are behind, and other clients do not") {
     replica::Config config;
     config.checkpoint_bytes = 512;
     LargeSet large(config);
@@ -247,7 +247,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.finish() == "100");
   }
 
-  TEST_CASE("what is flushed waits for what is under way") {
+  TEST_CASE("FLUSHALL waits for a running long command") {
     LargeSet large;
     large.begin("SUNIONSTORE copy large none");
     CHECK(large.other.ask("FLUSHALL") == "waits");
@@ -295,7 +295,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.other.answer() == "1");
   }
 
-  TEST_CASE("what expires or is due on a locked key waits") {
+  TEST_CASE("the expiry of a locked key waits for the long command") {
     LargeSet large;
     large.server.ask("PEXPIRE large 100");
     large.begin("SMEMBERS large");
@@ -363,7 +363,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.other.answer() == "['new', 'new']");
   }
 
-  TEST_CASE("what SORT reads by its patterns stands still until it has ended") {
+  TEST_CASE("writes to the keys that SORT reads by pattern wait until it ends") {
     LargeSet large;
     large.begin("SORT large BY weight_* GET name_* ALPHA");
     CHECK(large.other.ask("SET other 1") == "OK");
@@ -392,7 +392,7 @@ TEST_SUITE("resp: commands that take long") {
     CHECK(large.server.ask("DBSIZE") == "2");
   }
 
-  TEST_CASE("who stops ends first what it has begun to write") {
+  TEST_CASE("a stopping node first finishes the long write that it has begun") {
     LargeSet large;
     large.server.ask("SADD copy old");
     large.begin("SUNIONSTORE copy large none");

@@ -39,7 +39,7 @@ std::uint64_t looks_at_the_clock(TestServer& redis, const std::function<void()>&
 }
 
 TEST_SUITE("resp: clients that wait") {
-  TEST_CASE("what comes during a pause goes to them at its end, in their order") {
+  TEST_CASE("elements that arrive during a pause go to blocked clients in order at its end") {
     TestServer redis;
     Guest one(redis);
     Guest two(redis);
@@ -68,7 +68,7 @@ TEST_SUITE("resp: clients that wait") {
     CHECK(one.hears() == "nil");
   }
 
-  TEST_CASE("who cannot be served now keeps its place, and the next one takes what is there") {
+  TEST_CASE("a blocked client with a locked key keeps its place, and the next one is served") {
     TestServer redis({}, in_small_turns());
     Guest one(redis);
     Guest two(redis);
@@ -92,7 +92,7 @@ TEST_SUITE("resp: clients that wait") {
     CHECK(one.hears() == "['high', 'job0']");
   }
 
-  TEST_CASE("what a client asks behind its element waits until those beside it have theirs") {
+  TEST_CASE("a command behind a blocking pop waits until other blocked clients are served") {
     TestServer redis;
     Guest one(redis);
     Guest two(redis);
@@ -130,7 +130,7 @@ TEST_SUITE("resp: clients that wait") {
     }
   }
 
-  TEST_CASE("who waits when its client goes ends at once") {
+  TEST_CASE("BLPOP and WAIT end at once when their client hangs up") {
     for (const char* waits : {"BLPOP q 0", "WAIT 1 0"}) {
       CAPTURE(waits);
       TestServer redis;
@@ -140,7 +140,7 @@ TEST_SUITE("resp: clients that wait") {
     }
   }
 
-  TEST_CASE("who waits for other nodes keeps nobody busy") {
+  TEST_CASE("a client in WAIT causes no extra ticks") {
     TestServer redis;
     Guest one(redis);
     one.sends_at_once({"SET k v", "WAIT 1 0"});

@@ -98,7 +98,7 @@ std::size_t position(const Notes& notes, std::string_view what) {
   return static_cast<std::size_t>(std::ranges::find(notes, what) - notes.begin());
 }
 
-TEST_CASE("what arrives in one turn is one tick: one record, then the replies, then one flush") {
+TEST_CASE("the input of one turn is one tick: one record, then the replies, then one flush") {
   Bench bench;
   bench.set(1, "a", "1");
   bench.set(2, "b", "2");
