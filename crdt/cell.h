@@ -1,4 +1,4 @@
-// A cell of either class: in memory, and encoded as bytes.
+// A dotted cell (class D) or a counter cell (class L): in memory, and encoded as bytes.
 #pragma once
 
 #include <array>
@@ -74,7 +74,8 @@ using SiblingHead = std::array<char, 40>;
 // The payload of a stored register with exactly one sibling, which is the usual case. The result is
 // a view into `stored`. nullopt for any other cell.
 [[nodiscard]] std::optional<std::string_view> only_payload(std::string_view stored);
-// The same with its dot, for a cell of any kind. The result is checked as by `decode_stored`.
+// The only sibling of a stored cell of any kind, with its dot. The result is checked as by
+// `decode_stored`.
 [[nodiscard]] std::optional<SiblingView> only_sibling(CellKind kind, std::string_view stored,
                                                       const OriginTable& origins);
 

@@ -36,7 +36,7 @@ enum class CellKind : std::uint8_t {
   hash_field = 0x38,         // class D, subkey = field
   hash_totals = 0x39,        // class L, subkey = field
   scored_member = 0x40,      // class D, subkey = member of a sorted set; payload = score
-  scored_totals = 0x41,      // class L, subkey = member; what ZINCRBY added to its score
+  scored_totals = 0x41,      // class L, subkey = member; the increments of ZINCRBY
   list_element = 0x48,       // class D, subkey = position (list.h); payload = element
   stream_state = 0x50,       // class D, the last ID of a stream (stream.h); all siblings are read
   stream_entry = 0x58,       // class D, subkey = ID; payload = fields; all siblings are read
@@ -69,7 +69,7 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
 }
 
 [[nodiscard]] bool is_known_kind(std::uint8_t kind);
-// True for the deadline of a key, and for that of a field of a hash.
+// True for the expiry time of a key or of a hash field.
 [[nodiscard]] constexpr bool is_deadline(CellKind kind) {
   return kind == CellKind::deadline || kind == CellKind::field_deadline;
 }
@@ -84,7 +84,7 @@ inline constexpr std::size_t object_type_limit = 15;  // above the number of eve
 // True for the cells of collections: one per element, field, member or entry. These kinds come
 // last.
 [[nodiscard]] constexpr bool is_element(CellKind kind) { return kind >= CellKind::set_element; }
-// True for the parts of a HyperLogLog or a bitmap, beside their root.
+// True for the chunks of a HyperLogLog or a bitmap; false for their roots.
 [[nodiscard]] constexpr bool is_chunk(CellKind kind) {
   return kind == CellKind::hyperloglog_chunk || kind == CellKind::bitmap_chunk;
 }
@@ -150,7 +150,7 @@ class CellName {
   CellName() = default;
   CellName(CellKind kind, std::string_view subkey)
       : place_(has_place(kind) ? hash_key(subkey) : 0), kind_(kind), subkey_(subkey) {}
-  // For a caller that knows the hash.
+  // Takes the hash of the subkey instead of computing it.
   CellName(CellKind kind, std::uint32_t place, std::string_view subkey)
       : place_(place), kind_(kind), subkey_(subkey) {}
   // A lower bound for all names of this kind whose hash is at least `place`.
@@ -173,7 +173,7 @@ class CellName {
   }
   // The view is valid as long as this name.
   [[nodiscard, gnu::always_inline]] std::string_view subkey() const { return subkey_.view(); }
-  // The bytes that the subkey needs outside of the name.
+  // The heap bytes of the subkey.
   [[nodiscard]] std::size_t heap_bytes() const { return subkey_.heap_bytes(); }
   // The name of another cell of the same element, field or register. For example, `hash_totals` is
   // the counter beside `hash_field`. Both names have the same hash.

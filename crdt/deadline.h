@@ -1,4 +1,5 @@
-// The deadline of a key. It is an attribute of the key, not of its value (R4.4).
+// The deadline (absolute expiry time) of a key. It is an attribute of the key, not of its value
+// (R4.4).
 #pragma once
 
 #include <cstdint>

@@ -22,7 +22,7 @@ struct Sibling {
   friend bool operator==(const Sibling&, const Sibling&) = default;
 };
 
-// A sibling whose bytes lie elsewhere.
+// A sibling that does not own its bytes.
 struct SiblingView {
   Dot dot;
   Hlc hlc = 0;

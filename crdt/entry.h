@@ -48,7 +48,7 @@ struct Kill {  // kills all dots <= the op's context in every class D cell of th
   bool expired = false;  // the key had expired; only for keyspace notifications
   friend bool operator==(const Kill&, const Kill&) = default;
 };
-// The end of an ended origin: its last op and the rolling hash there.
+// The last op of an origin whose process is over, and the rolling hash at that op.
 struct End {
   Origin origin;
   std::uint64_t n = 0;
@@ -126,7 +126,8 @@ void encode_entry(const Entry& entry, OriginStream& stream, std::string& out);
                                                             const Origin& origin,
                                                             OriginStream& stream);
 
-// Decodes in two steps, so that the gate can check an entry before the stream advances.
+// Decodes in two steps, so that the causal delivery check can see an entry before the stream
+// advances.
 struct ParsedEntry {
   Entry entry;
   std::vector<Origin> defined;  // origins this entry adds to the dictionary
@@ -136,7 +137,8 @@ struct ParsedEntry {
                                                                  const Origin& origin,
                                                                  const OriginStream& stream);
 // The same for many entries in a row, which share their buffers and their version vector. `parsed`
-// comes from `begin_parsing`, or has the entry that `stream` has just passed. An error spoils it.
+// comes from `begin_parsing`, or has the entry that `stream` has just passed. After an error it is
+// unusable.
 [[nodiscard]] ParsedEntry begin_parsing(const Origin& origin, const OriginStream& stream);
 [[nodiscard]] std::expected<void, EntryError> parse_next_entry(std::string_view bytes,
                                                                const OriginStream& stream,
@@ -151,8 +153,8 @@ struct ParsedEntry {
 [[nodiscard]] std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes);
 void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string_view bytes);
 
-// The number of ops in an encoded entry. It needs no stream, so the gate can find the first and
-// last dot of an entry that came too early.
+// The number of ops in an encoded entry. It needs no stream, so the causal delivery check can find
+// the first and last dot of an entry that came too early.
 [[nodiscard]] std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes);
 
 // The cell that the first op of an encoded entry changes. This is a hint for prefetches: the entry

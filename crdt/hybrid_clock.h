@@ -29,9 +29,8 @@ class HybridClock {
   // Returns a new timestamp for a local event. It is greater than all earlier ones.
   [[nodiscard]] Hlc tick(std::uint64_t unix_ms) { return last_ = next(unix_ms); }
 
-  // The timestamp that `tick` would return. An event that may come to nothing, such as a read,
-  // takes this one, and calls `reach` if it has happened. So reads do not hold the clock at a time
-  // that was wrong.
+  // The timestamp that `tick` would return. A command that may write nothing uses it, and calls
+  // `reach` only after a write. So reads do not advance the clock while the wall clock is wrong.
   [[nodiscard]] Hlc next(std::uint64_t unix_ms) const {
     return std::max(last_ + 1, hlc_at(unix_ms));
   }

@@ -7,7 +7,8 @@
 
 namespace starling {
 
-// Redis clients cannot select it. Native clients may use its other keys.
+// The database of these keys. Redis clients cannot select it. Native clients may use its other
+// keys.
 inline constexpr std::uint8_t internal_db = 255;
 
 inline constexpr std::string_view scripts_key = "scripts";
@@ -17,7 +18,7 @@ inline constexpr std::string_view strong_settings_key = "starling.strong.setting
 inline constexpr std::string_view strong_mark_key = "starling.strong.mark";
 inline constexpr std::string_view shard_key = "starling.shard";
 
-// These belong to one cluster: a backup leaves them out.
+// True for keys that are valid in only one cluster. A backup leaves them out.
 [[nodiscard]] constexpr bool is_cluster_state(std::uint8_t db, std::string_view key) {
   return db == internal_db &&
          (key == strong_settings_key || key == strong_mark_key || key == shard_key);
@@ -36,7 +37,7 @@ inline constexpr std::string_view upload_count_infix = "starling.mirror:";
   return db == internal_db && name.ends_with(upload_count_infix);
 }
 
-// A program that knows only disk format 1 would take these for ordinary hashes.
+// True for internal keys that a program of disk format 1 would misread as ordinary hashes.
 [[nodiscard]] constexpr bool is_internal_of_format_2(std::uint8_t db, std::string_view key) {
   return db == internal_db && (key == functions_key || key == users_key);
 }

@@ -58,7 +58,7 @@ void append_string_record(std::string& out, std::uint8_t db, std::string_view ke
 // nullopt for damaged bytes, for items that do not fit the kind, and for kinds of a later version.
 [[nodiscard]] std::optional<ObjectRecord> decode_record(std::string_view record);
 
-// Stands for an element of a list in the next part of the list.
+// The hash of a list element, by which the next record of the list names its predecessor.
 [[nodiscard]] std::string element_mark(std::string_view element);
 
 }  // namespace starling

@@ -19,7 +19,7 @@ namespace starling {
 //   short   a p p l e 0 0 0 0 0 0 0 | 5
 //   long    pointer, size u32       | 255
 // It has no alignment, so it fills the bytes behind a small member. It converts from any text type,
-// and to a view. A view of a short text ends when the ShortString moves.
+// and to a view. A view of a short text becomes invalid when the ShortString moves.
 template <std::size_t room>
 class ShortString {
  public:

@@ -1,4 +1,4 @@
-// The known damage of the state on disk.
+// The corruption that reads have found in the state on disk.
 #pragma once
 
 #include <algorithm>

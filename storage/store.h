@@ -1,5 +1,5 @@
 // The interface of a replica to its disk: a log, a state that changes only by whole checkpoints,
-// and a few durable facts. docs/internals/storage-format.md describes the bytes.
+// and a little durable metadata (facts). docs/internals/storage-format.md describes the bytes.
 #pragma once
 
 #include <cstdint>
@@ -157,7 +157,7 @@ class Store {
   // bytes: a killed process loses nothing, but a power cut may lose records that were not synced.
   [[nodiscard]] virtual StoreResult<void> append(std::uint64_t position,
                                                  std::string_view record) = 0;
-  // The log asks once for each file that it will soon need. The caller then calls
+  // True once for each file that the log will soon need. The caller then calls
   // `prepare_log_file` on another thread. If that is late or fails, `append` makes the file itself,
   // and may wait for the disk.
   [[nodiscard]] virtual bool take_log_file_request() { return false; }
@@ -168,9 +168,9 @@ class Store {
   [[nodiscard]] virtual StoreResult<std::optional<std::string>> read_record(
       std::uint64_t position) const = 0;
   [[nodiscard]] virtual LogBounds bounds() const = 0;
-  // The approximate size of all records behind this position.
+  // The approximate size of all records after this position.
   [[nodiscard]] virtual std::uint64_t log_bytes(std::uint64_t behind) const = 0;
-  // Drops the records below `first_kept`, but none behind the state's position W.
+  // Drops the records below `first_kept`, but none after the state's position W.
   [[nodiscard]] virtual StoreResult<void> truncate(std::uint64_t first_kept) = 0;
 
   // -- state --
@@ -188,7 +188,7 @@ class Store {
   [[nodiscard]] virtual StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(
       std::uint64_t position) = 0;
   // Begins a checkpoint that replaces the whole state, even a corrupt one. Its position may be
-  // lower than the present one if the log has all records behind it. `ingest` fails with
+  // lower than the present one if the log has all records after it. `ingest` fails with
   // `would_block` while anybody reads the present state, and can then be called again.
   [[nodiscard]] virtual StoreResult<std::unique_ptr<CheckpointWriter>> begin_new_state(
       std::uint64_t position) = 0;

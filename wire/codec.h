@@ -22,7 +22,7 @@ inline constexpr std::size_t max_stream_hashes = 4096;  // a Hello sends no more
 inline constexpr std::size_t max_commands = max_ops_per_entry;
 
 enum class CodecError : std::uint8_t {
-  malformed,        // not a Cap'n Proto message of one segment, or its pointers lead astray
+  malformed,        // not a Cap'n Proto message of one segment, or it has invalid pointers
   unknown_message,  // a kind of message that this version does not know
   too_many,         // a list is longer than its limit
   bad_text,         // a name or address is too long, not UTF-8, or has control characters

@@ -47,12 +47,12 @@ void seal_frame(std::string& frame);
 // next() is not called, the bytes stay in memory.
 class FrameReader {
  public:
-  // A frame gets as much room at once as an earlier one has had, up to `max_reserved` bytes.
-  // `buffered` does not count that room.
+  // Reserves for a frame at most the size of the longest earlier one, up to `max_reserved` bytes.
+  // `buffered` does not count the reserved memory.
   explicit FrameReader(std::size_t max_body, std::size_t max_reserved = 0)
       : max_body_(max_body), max_reserved_(max_reserved) {}
 
-  // Applies from the next frame on. Doors raise the limit after the hello.
+  // Applies from the next frame on. Listeners raise the limit after the hello.
   void set_max_body(std::size_t max_body) { max_body_ = max_body; }
 
   void feed(std::string_view bytes);

@@ -65,7 +65,7 @@ struct StreamHash {
   friend bool operator==(const StreamHash&, const StreamHash&) = default;
 };
 
-// The time on the clock by which a process writes deadlines (R4.4).
+// The time on the clock from which a process computes expiry times (R4.4).
 struct ProcessClock {
   Origin process;
   std::uint64_t clock_ms = 0;
@@ -160,7 +160,7 @@ struct Echo {
   friend bool operator==(const Echo&, const Echo&) = default;
 };
 
-// The sender's part in the choice of the node that gets clients (R14).
+// The sender's input to the choice of the node that clients should use (R14).
 struct Standing {
   Fitness fitness = Fitness::not_serving;
   std::uint64_t master = 0;           // the node that it names as Sentinel's master; 0: none
@@ -197,7 +197,7 @@ struct MemberFacts {
 // Requests the audit digest of a peer, which computes it from a snapshot.
 struct DigestRequest {
   std::uint64_t id = 0;
-  std::uint64_t wait_ms = 0;  // the sender waits so long; 0: unknown
+  std::uint64_t wait_ms = 0;  // the sender's timeout; 0: unknown
   friend bool operator==(const DigestRequest&, const DigestRequest&) = default;
 };
 struct DigestReply {
@@ -208,8 +208,8 @@ struct DigestReply {
   friend bool operator==(const DigestReply&, const DigestReply&) = default;
 };
 
-// Requests rows of the peer's state behind `after`, if no log has the entries that the requester
-// lacks (R7.1).
+// Requests rows of the peer's state with keys above `after`, if no log has the entries that the
+// requester lacks (R7.1).
 struct StatePull {
   std::uint64_t cut = 0;       // the snapshot, as named in the first rows; 0: take a new one
   std::string after;           // the last key that has arrived; empty: from the beginning

@@ -18,7 +18,7 @@ inline constexpr std::int64_t restore_forced = 4;
 // For the first part of a document: it replaces the present document, as `json_set` does.
 inline constexpr std::int64_t restore_replaces = 8;
 
-// The result is the number of elements that come back, or one of these.
+// The result is the number of restored elements, or one of these.
 inline constexpr std::int64_t restore_expired = -1;     // the deadline of the key has passed
 inline constexpr std::int64_t restore_other_type = -2;  // the key holds another type now
 inline constexpr std::int64_t restore_cut_short = -3;   // this part cannot follow the earlier ones

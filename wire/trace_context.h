@@ -9,7 +9,7 @@
 
 namespace starling::wire {
 
-// W3C wants at least so much to be passed on. Longer baggage is dropped.
+// The size that W3C requires to be passed on. Longer baggage is dropped.
 inline constexpr std::size_t max_baggage_size = 8192;
 // False if the text is too long, or has bytes that W3C does not allow in baggage.
 [[nodiscard]] bool is_baggage(std::string_view text);
@@ -23,13 +23,13 @@ struct TraceId {
 struct TraceContext {
   TraceId trace;
   std::uint64_t span = 0;  // the parent of the next spans; 0: they have none
-  bool sampled = false;    // whoever made the context records the trace
+  bool sampled = false;    // the creator of the context records the trace
   std::string baggage;     // as W3C writes it: "user=alice,region=eu%20west"
   friend bool operator==(const TraceContext&, const TraceContext&) = default;
 };
 
 // Parses "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01". Of later versions it takes the
-// fields that it knows. Empty if W3C says that the text counts as none.
+// fields that it knows. Empty if the text is invalid by W3C's rules.
 [[nodiscard]] std::optional<TraceContext> parse_traceparent(std::string_view text);
 [[nodiscard]] std::string to_traceparent(const TraceContext& context);
 

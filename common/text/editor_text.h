@@ -6,7 +6,7 @@
 namespace starling {
 
 inline constexpr std::string_view utf8_mark = "\xEF\xBB\xBF";
-// Follows the name of a file for which `is_utf16` is true.
+// The error text that follows the name of a file for which `is_utf16` is true.
 inline constexpr std::string_view utf16_problem =
     "is in UTF-16; save it as UTF-8, or convert it with `iconv -f UTF-16 -t UTF-8`";
 

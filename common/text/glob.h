@@ -38,8 +38,8 @@ class Glob {
   void read_class(std::string_view& rest);
   [[nodiscard]] bool fits(const Token& token, unsigned char c) const;
   [[nodiscard]] Class characters_of(const Token& token) const;
-  // Matches `size` symbols. A star takes any of them; `fits_at(token, at)` decides for other
-  // tokens.
+  // Matches a sequence of `size` symbols. A star matches any of them; `fits_at(token, at)` decides
+  // for other tokens.
   template <class FitsAt>
   [[nodiscard]] bool matches_symbols(std::size_t size, const FitsAt& fits_at) const;
 

@@ -43,8 +43,7 @@ struct Request {
   std::vector<std::string> names{};  // DNS names and IP addresses
   std::chrono::days life{};
 };
-// The certificate is good for clients and for servers. `authority` has the certificate and the key
-// of the authority.
+// The certificate is valid for clients and servers. `authority` has the CA's certificate and key.
 [[nodiscard]] Expected<Issued> issue(const Issued& authority, const Request& request);
 
 // A certificate with its key in the format that browsers import (PKCS #12), encrypted.

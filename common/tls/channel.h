@@ -23,9 +23,9 @@ class Channel {
     failed  // send `output`, which has an alert for the other end, and close
   };
 
-  // The end that has accepted the connection.
+  // The server end of a connection.
   [[nodiscard]] static Channel accept(const Context& context);
-  // The end that has made it; `output` has its first message. `host` is a DNS name or an IP
+  // The client end; `output` has its first message. `host` is a DNS name or an IP
   // address that the certificate of the other end must have. If it is empty, only the rules of the
   // context apply.
   [[nodiscard]] static Channel connect(const Context& context, const std::string& host);
@@ -37,16 +37,16 @@ class Channel {
   // for `room_for(bytes.size())`.
   [[nodiscard]] std::size_t read(std::string_view bytes, std::span<char> plain);
   [[nodiscard]] static constexpr std::size_t room_for(std::size_t bytes) {
-    constexpr std::size_t record = 17 << 10;  // an incomplete one may have come before
+    constexpr std::size_t record = 17 << 10;  // an incomplete TLS record may be buffered
     return bytes + record;
   }
   // Encrypts bytes into `output`. Call it only while the channel is open or ended.
   void write(std::string_view plain);
-  // Says that no more bytes will follow.
+  // Tells the other end that no more bytes will follow.
   void finish();
 
   [[nodiscard]] State state() const;
-  // Bytes for the other end. The owner takes them away.
+  // Bytes for the other end. The owner removes those that it sends.
   [[nodiscard]] std::string& output();
   // The reason of a failure: the second half of a sentence about the other end, such as "refuses
   // our certificate: it has expired".

@@ -32,7 +32,7 @@ struct Rules {
   // If this is not empty, the certificate must have the DNS name CLUSTER or one that ends in
   // .CLUSTER.
   std::string cluster{};
-  // Gives tickets, with which a client saves most of the next handshake.
+  // Issues session tickets, with which a client skips most of its next handshake.
   bool resumption = false;
 };
 

@@ -7,10 +7,10 @@
 
 namespace starling::tls {
 
-// Texts of lower-case hexadecimal digits.
+// Salts and keys are texts of lower-case hexadecimal digits.
 
 [[nodiscard]] std::string sha256_digits(std::string_view text);
-// From the generator of OpenSSL.
+// Uses OpenSSL's secure random generator.
 [[nodiscard]] std::string random_digits(std::size_t count);
 // scrypt (RFC 7914) with N = 2^14, r = 8, p = 1: 16 MiB and tens of milliseconds. 64 digits.
 [[nodiscard]] std::string derive_key(std::string_view text, std::string_view salt);

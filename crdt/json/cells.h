@@ -25,8 +25,8 @@
 
 namespace starling::json {
 
-// Of a container; of a number its tag, which has 32 bits. 0 stands for the key, whose only child is
-// the root.
+// The ID of a container (object or array), or the 32-bit tag of a number. 0 stands for the key,
+// whose only child is the root.
 using Id = std::uint64_t;
 [[nodiscard]] Id id_of(const Dot& dot);
 
@@ -100,7 +100,7 @@ struct Sum {
   }
 };
 
-// The cells of one document, wherever they lie.
+// Read access to the cells of one document, independent of their storage.
 class Cells {
  public:
   // Returns false to stop. It must not use the cells.
@@ -117,7 +117,7 @@ class Cells {
   virtual void walk(std::string_view prefix, const Visit& visit) = 0;
   // Called before a copy of so many bytes is kept. Returns false if the work must stop.
   virtual bool charge(std::size_t /*bytes*/) { return true; }
-  // The same after some work. Outside of a walk, other commands may run meanwhile.
+  // Called after some work; returns false to stop. Outside of a walk, other commands may run.
   virtual bool step(std::size_t /*steps*/) { return true; }
 };
 

@@ -64,8 +64,7 @@ class Editor {
   }
   [[nodiscard]] std::size_t change_count() const { return changes_.size(); }
   [[nodiscard]] std::expected<std::vector<Change>, EditError> finish();
-  // The changes name the cells of removed containers only up to a limit. The caller removes all
-  // cells of these containers, which the changes make unreachable.
+  // Removed containers with too many cells to list in the changes. The caller removes their cells.
   [[nodiscard]] const std::vector<Id>& containers_to_empty() const { return to_empty_; }
 
  private:

@@ -15,8 +15,8 @@
 
 namespace starling::json {
 
-// The steps that one command may take in a document. A value that is read is one step, a container
-// that is opened three more, and so are each 256 bytes of text.
+// The work limit of one command in a document, in steps. Reading a value costs one step, and
+// opening a container three more. Each 256 bytes of text cost one step.
 inline constexpr std::size_t max_steps = 4'000'000;
 
 // A value where it stands in a document, without its children.
@@ -34,8 +34,9 @@ struct Node {
 // For each array, the steps of its elements in their order.
 using ArraySteps = std::map<Id, std::vector<std::string>>;
 
-// Of the concurrent values in a cell it shows the latest. After its last step it finds nothing any
-// more, so the caller checks `is_exhausted` once, at the end. Keeps a reference to the cells.
+// Shows the latest of the concurrent values in a cell. Once the work limit is reached, all reads
+// find nothing, so the caller checks `is_exhausted` once, at the end. Keeps a reference to the
+// cells.
 class Reader {
  public:
   explicit Reader(Cells& cells, std::size_t steps = max_steps) : cells_(cells), steps_(steps) {}
@@ -60,7 +61,7 @@ class Reader {
   [[nodiscard]] Sum sum_of(std::string_view cell, const Stored& number);
 
   void write(const Node& node, TextWriter& out);
-  // Incomplete if the cells refuse the charge for it.
+  // The result is incomplete if it exceeds the memory limit of the cells.
   [[nodiscard]] std::string text_of(const Node& node);
   [[nodiscard]] Value value_of(const Node& node);
   // The path of a cell, such as $.users[3].name. Adds the arrays on the path to `arrays`, so that

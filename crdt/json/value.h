@@ -15,7 +15,7 @@
 
 namespace starling::json {
 
-// The most objects and arrays that may enclose each other.
+// The max nesting depth of objects and arrays.
 inline constexpr std::size_t max_depth = 128;
 
 enum class Kind : std::uint8_t { null, boolean, integer, real, string, array, object };
@@ -36,7 +36,7 @@ struct Value {
   std::vector<Value> children{};
 
   [[nodiscard]] Kind kind() const { return kind_of(text); }
-  // The containers on the longest way down; 0 for a scalar.
+  // The nesting depth of containers; 0 for a scalar.
   [[nodiscard]] std::size_t depth() const;
 };
 // Ignores the order of members. 1 and 1.0 differ.
@@ -59,7 +59,7 @@ using Number = std::variant<std::int64_t, double, std::uint64_t>;
 // A double has the fewest digits that identify it, and a point or an exponent: 5.0, 1.5e300.
 [[nodiscard]] std::string text_of(Number number);
 
-// The white space of JSON.GET. Views.
+// The white space options of JSON.GET. Does not own the texts.
 struct Format {
   std::string_view indent{};
   std::string_view newline{};

@@ -71,7 +71,7 @@ class BitmapText {
  public:
   BitmapText(std::size_t first, std::size_t size) : first_(first), text_(size, '\0') {}
 
-  // Takes the cells of chunks in the order of their names. Returns false behind the range.
+  // Takes the cells of chunks in the order of their names. Returns false after the range.
   bool add(const CellName& name, const DottedCell& cell);
   [[nodiscard]] std::string take() { return std::move(text_); }
 

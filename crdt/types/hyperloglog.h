@@ -28,7 +28,7 @@ class HyperLogLog {
   static constexpr std::size_t chunk_registers = 256;
   static constexpr std::size_t chunk_count = register_count / chunk_registers;
   static constexpr std::size_t max_in_root = 128;
-  static constexpr std::string_view spread = "*";           // a root: see the chunks
+  static constexpr std::string_view spread = "*";           // root of a chunked value
   using Ranks = std::array<std::uint8_t, chunk_registers>;  // of one chunk
 
   // The register of an element, and the rank to which the element raises it.
@@ -53,14 +53,14 @@ class HyperLogLog {
   [[nodiscard]] std::uint64_t count() const;
 
   // -- cells --
-  [[nodiscard]] std::string root() const;  // requires used() <= most_in_root
+  [[nodiscard]] std::string root() const;  // requires used() <= max_in_root
   [[nodiscard]] std::string chunk(std::size_t number) const;
   void join_root(std::string_view bytes);
   void join_chunk(std::size_t number, std::string_view bytes);
   // True if this root, or the chunk of the register, has at least its rank. Unpacks nothing.
   [[nodiscard]] static bool root_covers(std::string_view bytes, const Register& wanted);
   [[nodiscard]] static bool chunk_covers(std::string_view bytes, const Register& wanted);
-  // The chunk with a register that it does not cover. nullopt if the chunk must become dense.
+  // Returns the chunk with one register raised. nullopt if the chunk must become dense.
   [[nodiscard]] static std::optional<std::string> raised_chunk(std::string_view bytes,
                                                                const Register& wanted);
 

@@ -26,8 +26,8 @@ struct Score {
 // the same score.
 [[nodiscard]] Score decode_score(std::string_view bytes);
 
-// The score in the fewest digits that give it back, in the notation of Redis 7.4: "0.1", "1e-7",
-// "1e+22", "inf".
+// The score in the fewest digits that parse back to it, in the notation of Redis 7.4: "0.1",
+// "1e-7", "1e+22", "inf".
 [[nodiscard]] std::string format_score(double score);
 
 // A thin view of the two cells of one member.

@@ -69,14 +69,14 @@ struct StreamEntry {
 // The bytes of the names and values of an encoded entry. The limit for values applies to this sum.
 [[nodiscard]] std::size_t stream_value_bytes(std::string_view payload);
 
-// The entries under one ID, in the order of their dots. There are several only if nodes that were
-// cut off from each other were told the same ID. Entries with equal fields count as one.
+// The entries under one ID, in the order of their dots. There are several only if clients gave the
+// same ID to partitioned nodes. Entries with equal fields count as one.
 [[nodiscard]] std::vector<StreamEntry> stream_entries(const DottedCell& cell);
 
 // ---------------------------------------------------------------- state
 
-// The facts about a stream that do not follow from its entries. A stream without this cell has the
-// ID and the number of its last entry.
+// The properties of a stream that do not follow from its entries. A stream without this cell has
+// the ID and the number of its last entry.
 struct StreamState {
   StreamId last;            // the greatest ID so far: XADD gives a greater one
   std::uint64_t added = 0;  // the number of entries that were added up to `last`
@@ -86,7 +86,7 @@ struct StreamState {
 };
 [[nodiscard]] std::string encode_stream_state(const StreamState& state);
 [[nodiscard]] std::optional<StreamState> decode_stream_state(std::string_view payload);
-// The greatest of each fact over all siblings.
+// The maximum of each field over all siblings.
 [[nodiscard]] StreamState stream_state(const DottedCell& cell);
 
 }  // namespace starling

@@ -31,12 +31,12 @@ struct DeliveredEntries {
   friend bool operator==(const DeliveredEntries&, const DeliveredEntries&) = default;
 };
 
-// The entries that a group has delivered. Nodes that read at the same time write siblings, which
-// readers unite.
+// The entries that a group has delivered. Concurrent deliveries at several nodes leave siblings,
+// which a read merges.
 class StreamGroup {
  public:
   StreamGroup() = default;
-  // All siblings together. After XGROUP SETID only those count that have seen it.
+  // Merges all siblings, except those whose writers had not seen the last XGROUP SETID.
   explicit StreamGroup(const DottedCell& cell);
   static StreamGroup begin_at(DeliveredEntries skipped, std::int64_t entries_read, Hlc now);
   // XGROUP SETID
@@ -61,7 +61,7 @@ class StreamGroup {
   static constexpr std::int64_t unknown = -1;
   std::int64_t entries_read = unknown;
 
-  // `by_reader`: a consumer has got entries. Other nodes learn from it who reads.
+  // `by_reader`: a consumer has got entries. It tells other nodes that this node has a reader.
   [[nodiscard]] std::string encode(bool by_reader) const;
 
  private:
@@ -84,9 +84,9 @@ struct PendingEntry {
   friend bool operator==(const PendingEntry&, const PendingEntry&) = default;
 };
 [[nodiscard]] std::string encode_pending_entry(const PendingEntry& entry);
-// A damaged payload is read as far as possible.
+// A corrupt payload is read as far as possible.
 [[nodiscard]] PendingEntry decode_pending_entry(std::string_view payload);
-// Of the latest sibling. A damaged payload, which only a faulty peer writes, is read as far as
+// Decodes the latest sibling. A corrupt payload, which only a faulty peer writes, is read as far as
 // possible.
 [[nodiscard]] PendingEntry pending_entry(const DottedCell& cell);
 

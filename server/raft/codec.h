@@ -15,7 +15,7 @@ namespace starling::strong {
 // The part of a log record that belongs to a voter.
 struct RaftRecord {
   Dot instance;
-  bool is_whole = false;  // the state needs no earlier record
+  bool is_whole = false;  // a full state, not a change to an earlier record
   RaftWrite write;
 };
 

@@ -13,7 +13,7 @@
 
 namespace starling::strong {
 
-// At most one process leads in each. Later ones compare greater.
+// A Raft instance and a term in it, with at most one leader. Later ones compare greater.
 struct Leadership {
   Dot instance;
   std::uint64_t term = 0;
@@ -38,7 +38,7 @@ struct Confirmation {
 // A voter sends this to all members with each heartbeat while it could not commit as their leader.
 struct Ineligible {};
 
-// The position of a voter in Raft. It only grows, also over restarts.
+// The progress of a voter in Raft. It only grows, also over restarts.
 struct VoterPosition {
   Leadership term;
   std::uint64_t last_index = 0;
@@ -78,7 +78,7 @@ struct CallOptions {
 
 struct Call {
   std::uint64_t number = 0;  // grows with each call of a process; a repetition has a new one
-  Leadership leadership;     // no other may run it
+  Leadership leadership;     // only its leader may run the call
   VersionVector seen;        // V of the caller
   std::uint64_t client = 0;  // the id of a Redis client at the caller
   bool may_write = false;
@@ -100,8 +100,9 @@ struct Answer {
   };
   Outcome outcome = Outcome::done;
   std::vector<RedisReply> replies = {};
-  // Of a native request. After `tracks_reads`: the database and the name of each key in turn.
-  // After a try of XREAD that has found nothing: both numbers of the ID at which each stream ends.
+  // The results of a native request. With `tracks_reads`: the database and the name of each key in
+  // turn. After a try of XREAD that has found nothing: both numbers of the ID at which each stream
+  // ends.
   std::vector<wire::Result> results = {};
   bool repeated = false;  // as in wire::Response
 };

@@ -1,4 +1,4 @@
-// cowsql's libraft behind our messages, without its known faults (decision 0063).
+// Adapts cowsql's libraft to our messages, and works around its known bugs (decision 0063).
 #pragma once
 
 #include <cstdint>
@@ -32,9 +32,9 @@ struct RaftOptions {
   std::uint32_t election_timeout_ms = 600;  // an election begins after up to twice this time
 };
 
-// Takes every change of its state for durable at once. So the caller must hold back the messages
-// and the commit index until the writes before them are synced, as Voter does.
-// All times are of a monotonic clock. Runs on: main thread.
+// Assumes that every change of its state is durable at once. So the caller must hold back the
+// messages and the commit index until the writes before them are synced, as Voter does. All times
+// are of a monotonic clock. Runs on: main thread.
 class RaftEngine {
  public:
   RaftEngine(RaftOptions options, RaftState state, std::uint64_t now_ms);
@@ -48,7 +48,7 @@ class RaftEngine {
   // False if this node does not lead, or is handing over.
   [[nodiscard]] bool submit(std::shared_ptr<const Batch> batch, std::uint64_t now_ms);
   // Makes the follower with the longest log the leader: one of `preferred`, if that names any.
-  // False if this node cannot begin that.
+  // False if this node cannot begin a handover.
   bool hand_over(std::uint64_t now_ms, std::span<const std::uint64_t> preferred);
   // Replaces the entries up to `index`, which is committed, by a snapshot.
   void trim(std::uint64_t index);

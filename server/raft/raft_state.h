@@ -31,13 +31,13 @@ class RaftState {
   [[nodiscard]] std::uint64_t voted_for() const { return voted_for_; }
   [[nodiscard]] const RaftSnapshot& snapshot() const { return snapshot_; }
   [[nodiscard]] std::uint64_t last_index() const { return snapshot_.end.index + entries_.size(); }
-  // `index` lies behind the snapshot.
+  // Requires that `index` is after the snapshot.
   [[nodiscard]] const RaftEntry& at(std::uint64_t index) const {
     return entries_.at(index - snapshot_.end.index - 1);
   }
   // The last dot of S in the entries up to `index`, which does not lie before the snapshot.
   [[nodiscard]] std::uint64_t last_dot(std::uint64_t index) const;
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // about, of all entries
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // approximate, of all entries
 
   void set_vote(std::uint64_t term, std::uint64_t voted_for);
   void append(RaftEntry entry);

@@ -1,4 +1,4 @@
-// A node's part in deciding which batch becomes the next entry of S (decision 0063).
+// A Raft voter. Voters decide which batch of strong writes commits next (decision 0063).
 #pragma once
 
 #include <cstddef>
@@ -15,7 +15,7 @@
 namespace starling::strong {
 
 // Adds three rules to Raft:
-// - A batch is appended only if its base ends the log. So S never forks.
+// - A batch is appended only if its base is the last dot in the log. So the origin S never forks.
 // - Raft gets an entry or a snapshot only when V covers what it depends on. So every majority has a
 //   node that can apply a committed batch.
 // - Messages and commits wait until the writes before them are synced. Only the entries of a leader
@@ -39,7 +39,7 @@ class Voter {
   }
   void synced(std::uint64_t position);
   // Drops old entries that D covers, until the log has at most `kept_bytes`. V is not enough: a
-  // power cut would take the batch from the state and from this log.
+  // power cut would lose the batch in both the state and this log.
   void trim(const VersionVector& durable, std::size_t kept_bytes);
 
   // -- outputs --

@@ -7,7 +7,7 @@
 namespace starling::scripts {
 
 // A step of Lua can copy a string of many megabytes. So the heap calls a function after each few
-// megabytes that it has given out.
+// megabytes that it has allocated.
 // If a block is refused, Lua raises the error "not enough memory". An error outside of a protected
 // call ends the process. So the limit holds only while a `Limited` exists, around protected calls.
 class Heap {

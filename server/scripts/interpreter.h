@@ -50,8 +50,8 @@ class Interpreter {
   // stopped the function; `reply` may then have a part of an answer.
   [[nodiscard]] bool run(const Run& run, Host& host, resp::ReplyWriter& reply);
 
-  // Keeps or takes back the effects that the runs since the last call had inside Lua: on variables
-  // of libraries, on the settings of cjson and on math.random.
+  // Commits or rolls back the effects that the runs since the last call had inside Lua: on
+  // variables of libraries, on the settings of cjson and on math.random.
   void end_transaction(bool kept);
 
   void collect_garbage();

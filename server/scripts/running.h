@@ -17,7 +17,7 @@ namespace starling::scripts {
 // `heap` must be the first member: Lua keeps a pointer to it, and `running` casts that pointer.
 struct Running {
   explicit Running(std::size_t memory) : heap(memory, check_soon) {}
-  // Lets the script look at the time after its next step.
+  // Makes the script check its time limit after its next step.
   static void check_soon(Heap& heap);
 
   Heap heap;
@@ -27,7 +27,7 @@ struct Running {
   std::vector<RegisteredFunction>* registered = nullptr;  // null: no library is loaded
   std::vector<std::string_view> words;                    // of the command that is called
   std::uint64_t random = 0;
-  int comparisons = 0;  // of table.sort since it last looked at the time
+  int comparisons = 0;  // of table.sort since the last check of the time limit
 };
 
 [[nodiscard]] inline Running& running(lua_State* lua) {
@@ -43,7 +43,7 @@ void push_error(lua_State* lua, std::string_view text);
 // no hook while they run.
 void check_time(lua_State* lua);
 
-// The number of steps from one look at the time to the next. If the script uses much memory, a step
+// The number of steps between two checks of the time limit. If the script uses much memory, a step
 // may copy or compare long strings. Then there are fewer steps.
 [[nodiscard]] int steps_until_check(const Heap& heap);
 

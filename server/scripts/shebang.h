@@ -37,7 +37,7 @@ inline constexpr std::array script_flag_names{
 struct ScriptHead {
   bool declares = false;  // the line exists; without it a script has all permissions
   std::uint8_t flags = script_flag::none;
-  std::size_t size = 0;  // of the line without its end, so that line numbers stay right
+  std::size_t size = 0;  // of the line without its end, so that line numbers stay correct
 };
 // The error text is that of Redis.
 [[nodiscard]] Expected<ScriptHead> script_head(std::string_view script);

@@ -10,8 +10,8 @@
 
 namespace starling {
 
-// Advice to the operator of a directory that is refused because its bytes are corrupt. It is wrong
-// for a node that runs, which replaces its state by itself and keeps its own writes.
+// Advice to the operator of a directory that is refused because its bytes are corrupt. It does not
+// apply to a running node, which replaces its state by itself and keeps its own writes.
 [[nodiscard]] std::string_view restore_advice();
 // Advice for the case that only records of the log are missing.
 [[nodiscard]] std::string_view restore_log_advice();

@@ -1,4 +1,5 @@
-// Facts: small values that rarely change and are durable as soon as they are stored.
+// Facts (the node's metadata): small values that rarely change and are durable as soon as they are
+// stored.
 #pragma once
 
 #include <filesystem>
@@ -18,7 +19,7 @@ using FactMap = std::map<std::string, std::string, std::less<>>;
 [[nodiscard]] std::optional<FactMap> decode_facts(std::string_view bytes);
 
 // All facts are in one file, which is replaced as a whole. After a crash the file holds either the
-// old values or the new ones. Damaged bytes are recognised and never read as values.
+// old values or the new ones. Corrupt bytes are detected and never read as values.
 // Runs on: main thread.
 class Facts {
  public:

@@ -1,4 +1,4 @@
-// Writes a file from front to back, in whole pages.
+// Writes a file from front to back, in whole pages of the file system.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// A folder for the time of one task.
+// A temporary folder for one task.
 #pragma once
 
 #include <filesystem>

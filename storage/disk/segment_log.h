@@ -60,7 +60,7 @@ class SegmentLog {
   // True if the next record of this size needs new disk space.
   [[nodiscard]] bool wants_space(std::size_t record_bytes) const;
   [[nodiscard]] std::uint64_t segment_bytes() const { return options_.segment_bytes; }
-  // True once for a segment that fills while there is no file for the next one.
+  // True if the next segment will soon need a new file. Returns true only once per segment.
   [[nodiscard]] bool take_file_request() { return std::exchange(requests_file_, false); }
   // Makes that file. After a failure `append` tries again, and reports the error.
   void prepare_file();
@@ -89,7 +89,7 @@ class SegmentLog {
     SegmentHead head;
     std::uint64_t end = 0;     // end of its last record; file size if the segment was not read
     std::uint64_t before = 0;  // log bytes in earlier segments
-    std::vector<Mark> marks;   // ascending; few, but a read between two is quick
+    std::vector<Mark> marks;   // a sparse index of the records, ascending
 
     void mark(std::uint64_t position, std::uint64_t offset);
     [[nodiscard]] Mark mark_before(std::uint64_t position) const;
@@ -109,7 +109,7 @@ class SegmentLog {
   [[nodiscard]] static StoreResult<void> settle(const Segment& segment, std::uint64_t last,
                                                 std::uint64_t proven);
   [[nodiscard]] StoreResult<void> store_floor(std::uint64_t floor);
-  // Removes the segments without records from the floor on from the list, and returns them.
+  // Removes and returns the segments that have no record at or above the floor.
   [[nodiscard]] std::vector<Segment> take_dead();
   [[nodiscard]] bool has_next_file() const { return new_file_ || !spares_.empty(); }
   [[nodiscard]] bool has_empty_segment() const;

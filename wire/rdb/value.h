@@ -16,7 +16,7 @@
 
 namespace starling::rdb {
 
-// Redis and Valkey use the same numbers for different types since they parted.
+// Redis and Valkey use the same numbers for different types since the fork.
 enum class Origin : std::uint8_t { redis, valkey };
 [[nodiscard]] constexpr Origin origin_of(std::uint64_t version) {
   constexpr std::uint64_t oldest_of_valkey = 80;
@@ -38,11 +38,11 @@ class ValueReader {
 
   // True if the version has this type. Forks of Redis give other meanings to the higher numbers.
   [[nodiscard]] bool knows(std::uint8_t type) const;
-  // `wanted`: false reads over the value. Returns true if a part was passed on.
+  // `wanted`: false skips the value. Returns true if a part was passed on.
   bool read(std::uint8_t type, const Part& head, bool wanted);
   // Reads the ID and the field names of a template, to which later hashes refer.
   void read_hash_template();
-  // Reads over the data of a module. Each value in it begins with its kind, so no module is needed.
+  // Skips the data of a module. Each value in it begins with its kind, so no module is needed.
   void skip_module_values();
   [[nodiscard]] bool enough() const { return enough_; }  // `take` has returned false
 
@@ -79,7 +79,7 @@ class ValueReader {
 
   Input& in_;
   std::uint64_t version_;
-  std::int64_t now_ms_;  // fields whose time is over are left out
+  std::int64_t now_ms_;  // expired fields are left out
   TakePart take_;
   LeaveOut leave_out_;
   std::map<std::uint64_t, std::vector<std::string>> hash_templates_;

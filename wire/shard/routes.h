@@ -53,8 +53,8 @@ struct Route {
   Claim claim;
   std::vector<Member> members;
 
-  // Of the ready members, only the fittest stay ready (R14.3). One without a RESP listener
-  // displaces none that has one.
+  // Of the ready members, only the fittest stay ready (R14.3). A member without a RESP listener
+  // never displaces one that has it.
   void keep_fittest_ready();
   // True if no member is ready, although one is at least as fit as `fitness`. That happens only in
   // a split, until the member has the plan (R11.5).

@@ -16,7 +16,7 @@ namespace starling::replica {
 
 // The numbers are stored on disk: never renumber.
 enum class ConflictKind : std::uint8_t {
-  overwritten = 1,  // two writes of one string, field or member; the later clock is read
+  overwritten = 1,  // two writes of one string, field or member; the later timestamp wins
   hidden = 2,       // increments beside a write of text
   saturated = 3,    // increments whose sum is out of range
   hidden_type = 4,  // two objects under one key

@@ -110,7 +110,8 @@ class ReplyWriter {
   std::string unsorted_;  // parts while they are sorted; keeps its memory while it is small
 };
 
-// Prints a score or a float like Redis: 17 significant digits, "inf", "-inf".
+// Prints a score or a float like Redis: the shortest text that parses back to the same number, or
+// "inf", "-inf".
 [[nodiscard]] std::string number_text(double value);
 
 }  // namespace starling::resp

@@ -12,7 +12,7 @@ namespace starling::scripts {
 // error too. The userdata takes index 1 of the stack and moves the other values up.
 class Output {
  public:
-  // No request can write more. It also bounds how long a library runs, since nothing can interrupt
+  // The max size of the output. It also bounds how long a library runs, since nothing can interrupt
   // it.
   static constexpr std::size_t max_size = 64 * 1024 * 1024;
 

@@ -1,4 +1,4 @@
-// Takes back the changes that scripts have made to older Lua objects, such as the variables of a
+// Rolls back the changes that scripts have made to older Lua objects, such as the variables of a
 // library. The cost depends on the number of changed values, not on the size of the objects.
 #pragma once
 
@@ -12,7 +12,7 @@ void stop_recording(lua_State* lua);
 
 // Call this before the bytes of the userdata at this pseudo-index change.
 void save_userdata(lua_State* lua, int index);
-// True if the coroutine is older than the recording. The log cannot take back its progress.
+// True if the coroutine is older than the recording. The log cannot roll it back.
 [[nodiscard]] bool is_older(const lua_State* coroutine);
 
 // Both empty the log. They require an allocator without a limit, and no recording.

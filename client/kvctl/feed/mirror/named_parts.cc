@@ -95,8 +95,8 @@ void append_parts(const MirrorSide& side, PartNames group,
   }
 }
 
-// XADD takes no ID below the last one, but the native command does. No cursor covers a native write
-// until a read through the watch has found it.
+// XADD takes no ID below the last one, but the native command does. A native write is read back
+// through the watch, so that the watch's cursor includes it.
 Result<void> add_entries(CopySides& sides, PartNames entries) {
   std::vector<RedisCommand> adds;
   for (const KeyChange& entry : entries) {

@@ -147,7 +147,7 @@ ParsedAs<ImportLine> entries(const Document& value, const Command& base) {
   return line;
 }
 
-// An entry that comes and goes raises the last ID of its stream, and never lowers it.
+// Adds and deletes a dummy entry to raise the stream's last ID. This never lowers it.
 std::vector<Command> commands_for_last_id(const Command& base, const std::string& id) {
   if (id == "0-0") {
     return {};  // the stream never had an entry
