@@ -38,7 +38,7 @@ struct Confirmation {
 // A voter sends this to all members with each heartbeat while it could not commit as their leader.
 struct Ineligible {};
 
-// The progress of a voter in Raft. It only grows, also over restarts.
+// The Raft position of a voter. It only grows, also over restarts.
 struct VoterPosition {
   Leadership term;
   std::uint64_t last_index = 0;
