@@ -69,7 +69,8 @@ void Deadlines::remove(Notes::iterator note) {
 
 void Deadlines::set(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
   if (!unix_ms) {
-    if (const auto known = notes_.find(object); known != notes_.end()) {
+    if (const auto known = heap_.empty() ? notes_.end() : notes_.find(object);
+        known != notes_.end()) {
       remove(known);
     }
     return;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 #include <utility>
 
 #include "common/try.h"
@@ -10,6 +11,86 @@
 #include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
+
+void ExpiryQueue::set(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
+  if (!unix_ms || *unix_ms <= horizon_ms_) {
+    live_.set(object, unix_ms);
+    return;
+  }
+  live_.set(object, std::nullopt);
+  note_unhinted(*unix_ms);
+  constexpr std::size_t max_latest = 16;
+  if (latest_unhinted_.size() == max_latest) {
+    latest_unhinted_.pop_front();
+  }
+  latest_unhinted_.push_back(object);
+}
+
+void ExpiryQueue::note_unhinted(std::int64_t unix_ms) {
+  first_unhinted_ms_ = std::min(first_unhinted_ms_, unix_ms);
+  if (walk_) {
+    walk_->first_unhinted_ms = std::min(walk_->first_unhinted_ms, unix_ms);
+  }
+}
+
+// A walk begins when the first deadline without a hint is half as far as the horizon. That distance
+// grows with the dirty objects, so a walk ends in time, and walks take a small share of the CPU.
+// A clock that was set back leaves cursors ahead of it, and these would miss new rows.
+void ExpiryQueue::move_horizon(std::int64_t now_ms) {
+  constexpr std::int64_t min_distance_ms = 5000;
+  constexpr std::size_t objects_per_ms = 50;
+  const FrozenMemTable* const frozen = generations_.frozen();
+  const std::size_t objects =
+      generations_.live().objects.size() + (frozen ? frozen->changes.objects.size() : 0);
+  const auto distance_ms = min_distance_ms + static_cast<std::int64_t>(objects / objects_per_ms);
+  horizon_ms_ = std::max(moved(now_ms, distance_ms), rows_taken_through());
+  if (!walk_ && first_unhinted_ms_ <= moved(now_ms, distance_ms / 2) &&
+      !mutant("expiry_awaits_checkpoint")) {
+    walk_.emplace();
+  }
+}
+
+// A generation that is gone was either written, or has joined the next one.
+void ExpiryQueue::continue_walk() {
+  constexpr std::size_t objects_per_step = 4096;
+  const FrozenMemTable* const frozen = generations_.frozen();
+  if (frozen != nullptr && walk_->generation <= frozen->changes.number() &&
+      !mutant("frozen_deadlines_skipped") && !walk_over(frozen->changes, objects_per_step)) {
+    return;
+  }
+  if (walk_over(generations_.live(), objects_per_step)) {
+    first_unhinted_ms_ = walk_->first_unhinted_ms;
+    walk_.reset();
+  }
+}
+
+// Returns true at the end of the generation.
+bool ExpiryQueue::walk_over(const Generation& generation, std::size_t max_count) {
+  if (std::exchange(walk_->generation, generation.number()) != generation.number()) {
+    walk_->object = 0;
+  }
+  const std::size_t end = std::min(walk_->object + max_count, generation.objects.size());
+  for (; walk_->object < end; ++walk_->object) {
+    if (const ObjectEntry* const entry = generation.objects[walk_->object].entry) {
+      add_hint(*entry);
+    }
+  }
+  return end == generation.objects.size();
+}
+
+// The hint is a live one, because the object may have changed since the freeze.
+void ExpiryQueue::add_hint(const ObjectEntry& entry) {
+  const CellName name(CellKind::deadline, {});
+  const auto [at, is_here] = entry.cells.seek(name);
+  const auto unix_ms = is_here && entry.cells.state(at).marks != 0
+                           ? deadline_in(entry.cells.cell(at), origins_, offsets())
+                           : std::nullopt;
+  if (unix_ms && *unix_ms <= horizon_ms_) {
+    live_.set_earlier(entry.object(), *unix_ms);
+  } else if (unix_ms) {
+    note_unhinted(*unix_ms);
+  }
+}
 
 // One cursor for each clock. A clock that was there before keeps its cursor, even if it was
 // measured anew. All cursors start again if a clock has jumped ahead: its deadlines are earlier
@@ -44,12 +125,18 @@ void ExpiryQueue::follow_clocks() {
   if (found_new || before.size() != cursors_.size()) {
     old_hints_.push_back(std::exchange(live_, {}));
     old_hints_.push_back(std::exchange(frozen_, {}));
+    walk_.reset();
+    first_unhinted_ms_ = first_unhinted_ms_ == never_expires ? never_expires : 0;
   }
 }
 
 StoreResult<std::vector<ExpiryQueue::DueKey>> ExpiryQueue::take_due(std::int64_t now_ms,
                                                                     std::size_t count) {
   follow_clocks();
+  move_horizon(now_ms);
+  if (walk_) {
+    continue_walk();
+  }
   std::vector<ObjectKey> hinted;
   while (!old_hints_.empty() && hinted.size() < count) {
     old_hints_.front().take_due(never_expires, count, hinted);
@@ -115,9 +202,13 @@ void ExpiryQueue::checkpoint_begins() { frozen_ = std::exchange(live_, {}); }
 void ExpiryQueue::checkpoint_done(bool ingested, LazyFree& garbage) {
   if (ingested) {
     // Deadlines that are rows now need no hint, unless rows of that time were given out before.
-    frozen_.drop_after(rows_taken_through(), garbage);
+    const std::int64_t through_ms = rows_taken_through();
+    frozen_.drop_after(through_ms, garbage);
     for (RowCursor& cursor : cursors_) {
       cursor.next.reset();
+      if (first_unhinted_ms_ <= through_ms) {
+        cursor.row.clear();  // a clock has jumped, and the checkpoint was faster than the walk
+      }
     }
   }
   live_.add_older(std::exchange(frozen_, {}));
@@ -138,6 +229,8 @@ StoreResult<std::vector<ObjectKey>> ExpiryQueue::sample(std::uint8_t db,
   std::vector<ObjectKey> keys;
   live_.list(db, few, keys);
   frozen_.list(db, few, keys);
+  std::ranges::copy_if(latest_unhinted_, std::back_inserter(keys),
+                       [db](const ObjectKey& key) { return key.db == db; });
   const std::string& after = cursors_.front().row;
   const auto rows =
       snapshot.scan(after.empty() ? deadline_rows_from(0) : after, deadline_rows_end());
@@ -160,8 +253,11 @@ std::optional<std::int64_t> ExpiryQueue::next_deadline() const {
       consider(moved(*cursor.next, -cursor.ahead_ms));
     }
   }
-  if (!old_hints_.empty()) {
+  if (!old_hints_.empty() || walk_) {
     consider(0);
+  }
+  if (first_unhinted_ms_ != never_expires) {
+    consider(first_unhinted_ms_);
   }
   for (const auto& first : {live_.first(), frozen_.first()}) {
     if (first) {

@@ -13,23 +13,27 @@
 #include "server/replica/base/deadline_clocks.h"
 #include "server/replica/base/lazy_free.h"
 #include "server/replica/memtable/deadlines.h"
+#include "server/replica/memtable/generations.h"
 #include "storage/store.h"
 
 namespace starling::replica {
 
-// A deadline is a hint in memory until a checkpoint has written it. From then on it is a row of the
-// deadline index, which cursors read. Both may be earlier than the deadline (decision 0064). All
-// times are on the clock of this process. Runs on: main thread.
+// A deadline that a checkpoint has written is a row of the deadline index, which cursors read.
+// Until then it is a hint in memory. Both may be earlier than the deadline (decision 0064). A key's
+// deadline beyond the *horizon*, some seconds ahead, gets no hint, because a checkpoint usually
+// comes first. Shortly before the earliest of them, a walk over the dirty objects adds the hints
+// that are still needed. So expiry never waits for a checkpoint. All times are on the clock of this
+// process. Runs on: main thread.
 class ExpiryQueue {
  public:
   // Without `clocks`, all rows are on the clock of this process, too.
-  ExpiryQueue(const Store& store, const DeadlineClocks* clocks) : store_(store), clocks_(clocks) {}
+  ExpiryQueue(const Store& store, const Generations& generations, const OriginTable& origins,
+              const DeadlineClocks* clocks)
+      : store_(store), generations_(generations), origins_(origins), clocks_(clocks) {}
 
-  // nullopt: the key does not expire.
-  void set(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
-    live_.set(object, unix_ms);
-  }
-  // The same, unless the key has an earlier hint.
+  // Call this when a write has changed the deadline cell of a key. nullopt: it does not expire.
+  void set(const ObjectKey& object, std::optional<std::int64_t> unix_ms);
+  // Adds a hint, also beyond the horizon, unless the key has an earlier one.
   void set_earlier(const ObjectKey& object, std::int64_t unix_ms) {
     live_.set_earlier(object, unix_ms);
   }
@@ -72,21 +76,38 @@ class ExpiryQueue {
     std::string row;                   // … up to this one were given out
     std::optional<std::int64_t> next;  // the deadline of the row after it, if it was looked at
   };
+  // The place of a walk over the dirty objects, from the frozen generation to the live one.
+  struct HintWalk {
+    std::uint32_t generation = 0;
+    std::size_t object = 0;
+    std::int64_t first_unhinted_ms = never_expires;  // of the objects that it has passed
+  };
   [[nodiscard]] const DeadlineOffsets* offsets() const {
     return clocks_ == nullptr ? nullptr : clocks_->offsets();
   }
   void follow_clocks();
+  void move_horizon(std::int64_t now_ms);
+  void continue_walk();
+  [[nodiscard]] bool walk_over(const Generation& generation, std::size_t max_count);
+  void add_hint(const ObjectEntry& entry);
+  void note_unhinted(std::int64_t unix_ms);
   static StoreResult<void> take_rows(const Snapshot& snapshot, RowCursor& cursor,
                                      std::int64_t now_ms, std::size_t count,
                                      std::vector<DueKey>& due);
   [[nodiscard]] std::int64_t rows_taken_through() const;
 
   const Store& store_;
+  const Generations& generations_;
+  const OriginTable& origins_;
   const DeadlineClocks* clocks_;
   Deadlines live_;    // the hints of the live generation
   Deadlines frozen_;  // those of the frozen one; its checkpoint writes them
   // Hints from before a clock was known: some of them may be due earlier than they say.
   std::deque<Deadlines> old_hints_;
+  std::int64_t horizon_ms_ = 0;
+  std::int64_t first_unhinted_ms_ = never_expires;  // no dirty deadline without a hint is earlier
+  std::optional<HintWalk> walk_;
+  std::deque<ObjectKey> latest_unhinted_;  // a few, for `sample`
   std::vector<RowCursor> cursors_{1};
   std::uint64_t followed_revision_ = 0;  // of the clocks that the cursors follow
   DeadlineOffsets followed_offsets_{0, {}};

@@ -221,7 +221,7 @@ class MemTable {
   StoredFilter filter_;
   Backfills backfills_{limits_.backfill_cells};
   Indexes indexes_{*this};
-  ExpiryQueue expiry_queue_{store_, clocks_};
+  ExpiryQueue expiry_queue_{store_, generations_, origins_, clocks_};
   ElementCounts element_counts_{*this};
   KeyCounts key_counts_{*this, generations_};
   KeyLists key_lists_;
