@@ -34,8 +34,8 @@ struct TimerFired {};
 struct StopRequested {};  // refuse new work, say goodbye to peers
 
 using Input = std::variant<ClientRequest, ClientGone, PeerConnected, DialFailed, PeerClosed,
-                           PeerReceived, PeerHeard, LogSynced, CheckpointDone, SnapshotJobDone,
-                           StateJobDone, TimerFired, StopRequested>;
+                           PeerReceived, PeerHeard, LogSynced, CheckpointAdvanced, CheckpointDone,
+                           SnapshotJobDone, StateJobDone, TimerFired, StopRequested>;
 
 // ---------------------------------------------------------------- effects
 

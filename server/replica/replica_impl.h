@@ -162,6 +162,7 @@ class Replica::Impl {
     fitness_.synced(input.position);
     traced_writes_.synced(input.position, now);
   }
+  void on(const CheckpointAdvanced& input, Now) { group_->checkpoint_advanced(input); }
   void on(const CheckpointDone& done, Now now);
   void on(SnapshotJobDone done, Now now) { snapshot_queue_.done(std::move(done), now); }
   void on(StateJobDone done, Now now) { transfer_.job_done(std::move(done), now); }

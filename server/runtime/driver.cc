@@ -255,7 +255,9 @@ void Driver::start_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Execu
 void Driver::run_checkpoint(std::unique_ptr<replica::CheckpointJob> job, Executor& where) {
   where.run([this, job = std::move(job)]() mutable {
     const std::uint64_t begin_us = steady_us();
-    auto done = job->run(parts_.store);
+    auto done = job->run(parts_.store, [this](const replica::CheckpointAdvanced& advanced) {
+      parts_.loop.post([this, advanced] { step(advanced); });
+    });
     job.reset();  // free the large frozen tables here, not on the main thread
     parts_.loop.post([this, done = std::move(done), took = steady_us() - begin_us]() mutable {
       parts_.counters.checkpoint_us += took;

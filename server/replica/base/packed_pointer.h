@@ -38,6 +38,7 @@ class PackedPointer {
   [[nodiscard, gnu::always_inline]] T* get() const {
     return std::bit_cast<T*>(std::uintptr_t{address_});
   }
+  [[gnu::always_inline]] operator T*() const { return get(); }
   [[gnu::always_inline]] T& operator*() const { return *get(); }
   [[gnu::always_inline]] T* operator->() const { return get(); }
 

@@ -29,10 +29,12 @@ namespace {
 class CheckpointRun {
  public:
   CheckpointRun(Store& store, CheckpointWriter& writer, const FrozenMemTable& memtable,
-                const CheckpointMeta& meta, CheckpointDone& done)
+                const CheckpointMeta& meta, const CheckpointJob::Report& report,
+                CheckpointDone& done)
       : writer_(writer),
         memtable_(memtable),
         meta_(meta),
+        report_(report),
         done_(done),
         base_(store, meta.row.origins, memtable.tombstones),
         // The rows for the frozen objects alone never need the disk.
@@ -60,6 +62,7 @@ class CheckpointRun {
     while (next_ < frozen_.size()) {
       TRY(write_next());
     }
+    advance_to(std::uint64_t{1} << key_hash_bits);
     TRY(cells_.collect_up_to(meta_prefix));
     done_.cells = objects_.rows();
     done_.bytes = objects_.bytes();
@@ -122,14 +125,27 @@ class CheckpointRun {
     if (next_ + 2 * step < frozen_.size()) {
       prefetch_object(frozen_[next_ + 2 * step].object);
       const ObjectChanges& near = *frozen_[next_ + step].object;
-      prefetch_line(near.entry);
+      prefetch_line(near.entry.get());
       if (near.cells.address() != nullptr) {
         prefetch_bytes(near.cells.address(), usual_bytes);
       }
     }
   }
 
+  // Each report wakes the main thread, so a small checkpoint sends none.
+  void advance_to(std::uint64_t key_hash) {
+    constexpr std::size_t share = 256;
+    const std::size_t part = PagePool::part_of(key_hash);
+    if (report_ && part > reported_part_ &&
+        objects_.bytes() - reported_bytes_ >= meta_.sort_bytes / share) {
+      reported_part_ = part;
+      reported_bytes_ = objects_.bytes();
+      report_({done_.number, key_hash});
+    }
+  }
+
   FrozenObject take_next() {
+    advance_to(frozen_[next_].place);
     prefetch_ahead();
     const ObjectChanges& changes = *frozen_[next_++].object;
     prefix_.clear();
@@ -146,7 +162,7 @@ class CheckpointRun {
     const bool is_whole = changes.cells.is_complete() && changes.cells.page_count() <= 1;
     const auto shape = TRY(is_whole ? write_whole(frozen) : write_changes(frozen));
     if (!mutant("shape_not_updated")) {
-      changes.shape = shape;
+      changes.shape = PackedShape(shape);
     }
     TRY(derived_.count_key(frozen));
     return note_conflicts(frozen);
@@ -162,12 +178,12 @@ class CheckpointRun {
       has_new_counts = has_new_counts || cell.may_change_counts();
       whole_.push_back({cell.kind(), cell.place(), cell.subkey, cell.bytes, cell.state.marks != 0});
     }
-    return cells_.write_whole(frozen.prefix, frozen.changes.shape, whole_, count_cells(cells),
+    return cells_.write_whole(frozen.prefix, frozen.changes.shape.get(), whole_, count_cells(cells),
                               has_new_counts && !mutant("new_counts_forgotten"));
   }
 
   StoreResult<StoredShape> write_changes(const FrozenObject& frozen) {
-    cells_.begin(frozen.prefix, frozen.changes.shape);
+    cells_.begin(frozen.prefix, frozen.changes.shape.get());
     for (const CellView cell : frozen.cells) {
       if (!cell.state.is_partial) {
         cells_.write(StoredCell{cell.kind(), cell.place(), cell.subkey, cell.bytes});
@@ -345,6 +361,7 @@ class CheckpointRun {
   CheckpointWriter& writer_;
   const FrozenMemTable& memtable_;
   const CheckpointMeta& meta_;
+  const CheckpointJob::Report& report_;
   CheckpointDone& done_;
   StoredBase base_;
   OwnRows rows_;
@@ -357,6 +374,8 @@ class CheckpointRun {
   std::unique_ptr<RowIterator> conflict_rows_;
   std::vector<Frozen> frozen_;
   std::size_t next_ = 0;
+  std::size_t reported_part_ = 0;
+  std::uint64_t reported_bytes_ = 0;
   std::string prefix_;             // of the object being written
   std::vector<StoredCell> whole_;  // its cells
 };
@@ -377,7 +396,7 @@ std::uint64_t CheckpointJob::position() const {
   return mutant("state_ahead_of_log") ? 0 : position_;
 }
 
-CheckpointDone CheckpointJob::run(Store& store) const {
+CheckpointDone CheckpointJob::run(Store& store, const Report& report) const {
   CheckpointDone done;
   done.number = number_;
   auto writer = store.begin_checkpoint(position_);
@@ -387,7 +406,7 @@ CheckpointDone CheckpointJob::run(Store& store) const {
   }
   CountingWriter counted(**writer, done.rows);
   // The run releases its snapshot before the ingest.
-  const auto written = CheckpointRun(store, counted, *memtable_, *meta_, done).write();
+  const auto written = CheckpointRun(store, counted, *memtable_, *meta_, report, done).write();
   if (!written && !mutant("checkpoint_torn")) {
     done.error = written.error();
     if (done.error->code == StoreError::Code::corruption) {

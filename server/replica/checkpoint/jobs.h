@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -36,6 +37,13 @@ struct StableRemovals {
   VersionVector stable;
 };
 
+// The running checkpoint no longer reads the cells of objects with a smaller key hash. It may still
+// fail.
+struct CheckpointAdvanced {
+  std::uint64_t number = 0;
+  std::uint64_t key_hash = 0;
+};
+
 struct CheckpointDone {
   std::uint64_t number = 0;
   std::optional<StoreError> error;  // set: the state is unchanged, and the core tries again later
@@ -65,8 +73,10 @@ class CheckpointJob {
 
   // The log must be synced up to this position before `run` (log before state, R5.2).
   [[nodiscard]] std::uint64_t position() const;
-  // Runs on: checkpoint thread.
-  [[nodiscard]] CheckpointDone run(Store& store) const;
+  // Calls `report` some dozen times if the checkpoint is large. The core frees memory with each
+  // report that it gets before the result. Runs on: checkpoint thread.
+  using Report = std::function<void(const CheckpointAdvanced&)>;
+  [[nodiscard]] CheckpointDone run(Store& store, const Report& report = {}) const;
 
  private:
   std::uint64_t number_;

@@ -78,7 +78,7 @@ void Checkpoints::back_to_live(const ObjectChanges& frozen, Marks mark) {
   if (!generations.is_live(entry)) {
     generations.enter(entry, frozen.key_hash, Presence::unknown);
   }
-  leave(frozen, mark, mutant("shape_of_failed_checkpoint") ? frozen.shape : StoredShape());
+  leave(frozen, mark, mutant("shape_of_failed_checkpoint") ? frozen.shape.get() : StoredShape());
   if (frozen.is_undecided) {
     generations.leave_undecided(entry.object());
   }
@@ -106,7 +106,7 @@ void Checkpoints::leave(const ObjectChanges& changes, Marks mark, StoredShape sh
     entry.set_shape(shape);
   } else {
     entry.changes().older = nullptr;
-    entry.changes().shape = shape;
+    entry.changes().shape = PackedShape(shape);
   }
   table_.element_counts().drop_void_recount(entry, table_.generations().live().number());
 }
@@ -118,7 +118,7 @@ void Checkpoints::thaw(std::size_t cells) {
     if (objects.size() > ahead) {
       const ObjectChanges& later = objects[ahead];
       prefetch_object(&objects[std::min(2 * ahead, objects.size() - 1)]);
-      prefetch_line(later.entry);
+      prefetch_line(later.entry.get());
       prefetch_line(later.cells.address());
     }
     if (const ObjectChanges& object = objects.front(); object.entry != nullptr) {
@@ -128,7 +128,7 @@ void Checkpoints::thaw(std::size_t cells) {
       }
       // The sweep of a flush may change the rows of an object that it has not made dirty.
       const bool is_flushed = table_.generations().tombstones().any_wide_over(object.entry->db());
-      leave(object, written_.mark(), is_flushed ? StoredShape() : object.shape);
+      leave(object, written_.mark(), is_flushed ? StoredShape() : object.shape.get());
       tidy(*object.entry);
     }
     objects.pop_front();

@@ -16,7 +16,8 @@ void Generation::note_existence(ObjectChanges& object, Presence existed, Presenc
   object.existed = existed;
   object.exists = exists;
   change.sum += difference(object);
-  if (object.existence_is_open() && !std::exchange(object.is_listed, true)) {
+  if (object.existence_is_open() && !object.is_listed) {
+    object.is_listed = true;
     change.open.push_back(&object);
   }
 }

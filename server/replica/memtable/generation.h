@@ -14,26 +14,27 @@
 
 namespace starling::replica {
 
-// One changed object of a generation.
+// One changed object of a generation. There may be millions of them, so each byte counts.
 struct ObjectChanges {
-  ObjectEntry* entry = nullptr;    // null if the object has come and gone
-  ObjectChanges* older = nullptr;  // the same object in the generation before
+  PackedPointer<ObjectEntry> entry;    // null if the object has come and gone
+  PackedPointer<ObjectChanges> older;  // the same object in the generation before
   // Its rows before these changes. The checkpoint replaces this by the rows that it leaves.
-  mutable StoredShape shape{};
+  mutable PackedShape shape{};
   UInt48 key_hash{};
   Cells cells{};  // those of the entry, until the freeze
   // Whether the object existed before these changes, and whether it exists with them. `existed`
   // only changes with a kill of a whole database.
-  Presence existed = Presence::absent;
-  Presence exists = Presence::absent;
-  bool is_undecided = false;  // see Generations::leave_undecided
-  bool is_blind = false;      // the disk has at most a text, and nobody has read it
-  bool is_listed = false;     // in KeyChange::open
+  Presence existed : 2 = Presence::absent;
+  Presence exists : 2 = Presence::absent;
+  bool is_undecided : 1 = false;  // see Generations::leave_undecided
+  bool is_blind : 1 = false;      // the disk has at most a text, and nobody has read it
+  bool is_listed : 1 = false;     // in KeyChange::open
 
   [[nodiscard]] bool existence_is_open() const {
     return existed == Presence::unknown || exists == Presence::unknown;
   }
 };
+static_assert(sizeof(ObjectChanges) == 32);
 
 // Lists the objects that have changed between two freezes. Their changed cells bear its mark.
 class Generation {

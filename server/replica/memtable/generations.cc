@@ -23,6 +23,26 @@ void Generations::enter(ObjectEntry& entry, std::uint64_t key_hash, Presence exi
   live_.note_existence(changes, existed, existed);
 }
 
+void Generations::release_below(std::uint64_t key_hash) {
+  released_below_ = key_hash;
+  pages_.free_retired(key_hash);
+}
+
+// Null if the checkpoint reads none of the entry's pages.
+PagePool::Retired* Generations::retired_of(const ObjectEntry& frozen) const {
+  const Cells& cells = frozen.cells;
+  if (frozen.has_copy && !cells.has_directory() &&
+      (cells.page_count() == 0 || cells.page(0).outside_bytes() == 0)) {
+    return nullptr;  // saves a cache miss
+  }
+  const ObjectChanges& changes = *frozen_changes(frozen);
+  if (is_released(changes)) {
+    return nullptr;
+  }
+  const bool stays = changes.exists == Presence::unknown;
+  return stays ? &pages_.retired_to_end() : &pages_.retired(changes.key_hash);
+}
+
 void Generations::note_shape(ObjectEntry& entry, const ObjectKey& object, StoredShape shape) {
   if (has_range_tombstone(object)) {
     return;
@@ -30,7 +50,7 @@ void Generations::note_shape(ObjectEntry& entry, const ObjectKey& object, Stored
   if (entry.marks == 0) {
     entry.set_shape(shape);
   } else if (entry.marks == live_.mark()) {
-    entry.changes().shape = shape;
+    entry.changes().shape = PackedShape(shape);
   }
 }
 
@@ -71,6 +91,7 @@ bool Generations::covers_older_ops(const VersionVector& context) const {
 std::shared_ptr<const FrozenMemTable> Generations::freeze(std::uint64_t position,
                                                           const VersionVector& applied) {
   older_ops_ = applied;
+  released_below_ = mutant("released_before_written") ? released_below_ : 0;
   frozen_ = std::make_shared<FrozenMemTable>(position,
                                              std::exchange(live_, Generation(live_.number() + 1)),
                                              std::exchange(tombstones_, {}));

@@ -43,7 +43,17 @@ class Generations {
   }
   // Null if the object is not frozen.
   [[nodiscard]] const ObjectChanges* frozen_changes(const ObjectEntry& entry) const {
-    return !is_frozen(entry) ? nullptr : is_live(entry) ? entry.changes().older : &entry.changes();
+    return !is_frozen(entry) ? nullptr
+           : is_live(entry)  ? entry.changes().older.get()
+                             : &entry.changes();
+  }
+  // The running checkpoint has passed the objects below this key hash. Frees their frozen pages.
+  void release_below(std::uint64_t key_hash);
+  // True if the `cells` of these frozen changes may be gone. The cells of the entry keep their
+  // marks, so a failure of the checkpoint loses nothing. `KeyCounts` needs the frozen cells if
+  // only they can tell whether the object exists.
+  [[nodiscard]] bool is_released(const ObjectChanges& frozen) const {
+    return frozen.key_hash < released_below_ && frozen.exists != Presence::unknown;
   }
   // Requires that the object is not live yet.
   void enter(ObjectEntry& entry, std::uint64_t key_hash, Presence existed);
@@ -115,17 +125,21 @@ class Generations {
   [[nodiscard]] std::shared_ptr<FrozenMemTable> take_frozen() { return std::move(frozen_); }
 
  private:
+  [[nodiscard]] PagePool::Retired* retired_of(const ObjectEntry& frozen) const;
+
   ObjectTable& objects_;
   PagePool& pages_;
   Generation live_{1};
   RangeTombstones tombstones_;
   std::shared_ptr<FrozenMemTable> frozen_;
+  std::uint64_t released_below_ = 0;  // a key hash of the frozen generation
   std::optional<VersionVector> older_ops_;
   std::array<std::int64_t, 256> keys_in_memory_{};
 };
 
 inline Generations::Edit::Edit(Generations& generations, ObjectEntry& entry)
-    : CellEditor(entry.cells, generations.pages_, generations.is_frozen(entry)),
+    : CellEditor(entry.cells, generations.pages_,
+                 generations.is_frozen(entry) ? generations.retired_of(entry) : nullptr),
       generations_(generations),
       entry_(entry),
       before_(entry.cells),

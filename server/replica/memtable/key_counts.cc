@@ -111,11 +111,25 @@ void KeyCounts::unfreeze(const Generation& frozen) {
 // ---------------------------------------------------------------- asking
 
 StoreResult<std::int64_t> KeyCounts::exact(std::uint8_t db) {
+  if (needs_released_cells(db)) {
+    keys_below_.erase(db);
+  }
   if (!keys_below_.contains(db)) {
     TRY(know_keys_below(db));
   }
   TRY(settle_existence(db));
   return keys_below_.at(db) + live_.keys[db].sum;
+}
+
+// After a flush that some keys have survived, only its frozen cells tell whether an object existed
+// before the live generation. Without them, a walk counts the keys again.
+bool KeyCounts::needs_released_cells(std::uint8_t db) const {
+  return tombstones_.any_wide_over(db) &&
+         std::ranges::any_of(live_.keys[db].open, [&](const ObjectChanges* dirty) {
+           const ObjectChanges* const frozen = generations_.frozen_changes(*dirty->entry);
+           return dirty->existed == Presence::unknown && frozen != nullptr &&
+                  generations_.is_released(*frozen);
+         });
 }
 
 StoreResult<KeyCounts::Estimate> KeyCounts::estimate(std::uint8_t db) {
@@ -281,9 +295,11 @@ StoreResult<Existence> KeyCounts::existence_below(const ObjectChanges& dirty,
     return joined.value();
   };
   const ObjectChanges* frozen = generations_.frozen_changes(entry);
+  // Callers need only `on_disk` of a released object.
+  const bool has_cells = frozen != nullptr && !generations_.is_released(*frozen);
   return existence(encode_object_prefix(only_group, object),
-                   frozen != nullptr ? DirtyCells(frozen->cells) : DirtyCells(), rows,
-                   table_.origins(), join);
+                   has_cells ? DirtyCells(frozen->cells) : DirtyCells(), rows, table_.origins(),
+                   join);
 }
 
 }  // namespace starling::replica

@@ -56,6 +56,7 @@ class KeyCounts {
   void unfreeze(const Generation& frozen);
 
  private:
+  [[nodiscard]] bool needs_released_cells(std::uint8_t db) const;
   void forget_existence(ObjectChanges& dirty);
   StoreResult<void> know_keys_below(std::uint8_t db);
   StoreResult<std::optional<std::int64_t>> count_keys_below(std::uint8_t db, bool looks);

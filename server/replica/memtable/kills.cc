@@ -80,7 +80,7 @@ void kill_each(MemTable& table, const ObjectKey& object, const Cells& cells,
 template <typename Next>
 void keep_only(MemTable& table, ObjectEntry& entry, Cells kept, const Next& next) {
   const Cells& cells = entry.cells;
-  CellEditor editor(kept, table.pages(), false);
+  CellEditor editor(kept, table.pages(), nullptr);
   if (cells.has_directory()) {
     editor.directory();
   }

@@ -19,6 +19,30 @@ namespace starling::replica {
 
 struct ObjectChanges;  // generation.h
 
+// A shape in six bytes. An index time before 1970 or after the year 4000 becomes unknown.
+class PackedShape {
+ public:
+  PackedShape() = default;
+  explicit PackedShape(UInt48 bits) : bits_(bits) {}
+  explicit PackedShape(StoredShape shape) {
+    const std::int64_t ms = shape.index_ms;
+    const std::int64_t time = ms == never_expires ? never : ms > 0 && ms < never ? ms : 0;
+    bits_ = UInt48(static_cast<std::uint64_t>(time) << 2 | static_cast<std::uint64_t>(shape.form));
+  }
+
+  [[nodiscard]] UInt48 bits() const { return bits_; }
+  [[nodiscard]] StoredShape get() const {
+    const auto form = static_cast<StoredShape::Form>(bits_ & 3);
+    const auto time = static_cast<std::int64_t>(bits_ >> 2);
+    return time == 0 ? StoredShape{form} : StoredShape{form, time == never ? never_expires : time};
+  }
+
+ private:
+  static constexpr std::int64_t never = (std::int64_t{1} << 46) - 1;
+
+  UInt48 bits_;
+};
+
 // The key follows in the same allocation. There may be millions of entries, so each byte counts. An
 // entry never moves. Runs on: main thread; a checkpoint reads the key.
 class ObjectEntry {
@@ -58,24 +82,13 @@ class ObjectEntry {
     link_ = UInt48(std::bit_cast<std::uint64_t>(&changes));
   }
   // Without `marks`, it has the shape itself.
-  [[nodiscard]] StoredShape shape() const {
-    const auto time = static_cast<std::int64_t>(link_);
-    return time == 0 ? StoredShape{form_}
-                     : StoredShape{form_, time == never ? never_expires : time};
-  }
-  void set_shape(StoredShape shape) {
-    const std::int64_t time = shape.index_ms;
-    form_ = shape.form;
-    link_ = UInt48(static_cast<std::uint64_t>(time == never_expires      ? never
-                                              : time > 0 && time < never ? time
-                                                                         : 0));
-  }
+  [[nodiscard]] PackedShape shape() const { return PackedShape(link_); }
+  void set_shape(StoredShape shape) { link_ = PackedShape(shape).bits(); }
 
   Cells cells;
 
  private:
   UInt48 link_;
-  StoredShape::Form form_ : 2 = StoredShape::Form::unknown;
 
  public:
   Marks marks : 2 = 0;         // the generations that list the object
@@ -84,8 +97,6 @@ class ObjectEntry {
   bool is_used : 1 = false;    // since the last pass of eviction
 
  private:
-  static constexpr std::int64_t never = (std::int64_t{1} << 48) - 1;
-
   explicit ObjectEntry(std::uint8_t db) : db_(db) {}
   [[nodiscard]] static std::size_t size_with(std::string_view key) {
     return sizeof(ObjectEntry) + varint_size(key.size()) + key.size();

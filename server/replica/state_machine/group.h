@@ -189,6 +189,7 @@ class Group final : private EntrySink {
   // The job deletes counter tombstones whose resets `stable` covers (R9.2).
   [[nodiscard]] std::unique_ptr<CheckpointJob> checkpoint(std::uint64_t unix_ms,
                                                           const VersionVector& stable = {});
+  void checkpoint_advanced(const CheckpointAdvanced& advanced);
   void checkpoint_done(const CheckpointDone& done);
 
   // -- queries --

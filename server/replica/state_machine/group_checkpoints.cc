@@ -41,6 +41,12 @@ std::unique_ptr<CheckpointJob> Group::checkpoint(std::uint64_t unix_ms,
       state_.memtable.checkpoints().freeze(log_.position(), state_.applied), std::move(meta));
 }
 
+void Group::checkpoint_advanced(const CheckpointAdvanced& advanced) {
+  if (advanced.number == checkpoints_.number() && state_.memtable.checkpoints().freezing()) {
+    state_.memtable.generations().release_below(advanced.key_hash);
+  }
+}
+
 void Group::checkpoint_done(const CheckpointDone& done) {
   state_.memtable.checkpoints().done(!done.error);
   conflicts_.checkpoint_done(done);

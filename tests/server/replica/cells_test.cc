@@ -22,7 +22,7 @@ struct OwnedCells {
   OwnedCells& operator=(const OwnedCells&) = delete;
   ~OwnedCells() { cells.destroy(); }
 
-  CellEditor edit() { return {cells, pool, is_frozen}; }
+  CellEditor edit() { return {cells, pool, is_frozen ? &pool.retired(0) : nullptr}; }
   void put(const NewCell& cell) {
     const auto at = cells.lower_bound(cell.name);
     const auto now =

@@ -1,6 +1,7 @@
 // Syncs, checkpoints and copies of states: jobs on the disks of a simulated cluster.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "tests/sim/world/cluster.h"
 
@@ -54,7 +55,8 @@ void Cluster::run_checkpoint(Node& node, const std::shared_ptr<const replica::Ch
       return;
     }
     later(node, takes_us / 2, [this, &node, job, takes_us] {
-      auto done = job->run(node.disk);
+      std::vector<replica::CheckpointAdvanced> reports;
+      auto done = job->run(node.disk, [&](const auto& report) { reports.push_back(report); });
       trace_.mix(now_us(), done.number, done.bytes);
       coverage_.hit(done.error ? "branch checkpoint failed" : "branch checkpoint");
       if (!lives(node)) {
@@ -63,7 +65,13 @@ void Cluster::run_checkpoint(Node& node, const std::shared_ptr<const replica::Ch
       if (!done.error) {
         judge_.ingested(node.index, node.disk);
       }
-      later(node, random_.below(takes_us / 4 + 1),
+      const std::uint64_t told_us = random_.below(takes_us / 4 + 1);
+      if (!reports.empty() && told_us > 0) {
+        later(node, told_us / 4, [this, &node, report = reports[told_us % reports.size()]] {
+          feed(node.index, report);
+        });
+      }
+      later(node, told_us,
             [this, &node, done = std::move(done)]() mutable { feed(node.index, std::move(done)); });
     });
   });

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <span>
 #include <utility>
 
 #include "crdt/allocated.h"
@@ -19,9 +20,17 @@ bool is_oversized(const Page& page, std::size_t needed) {
 
 }  // namespace
 
-void PagePool::free_retired() {
-  const std::size_t nodes = retired_.pages.size() + retired_.bytes / Page::max_room;
-  garbage_.add(std::exchange(retired_, {}), nodes);
+void PagePool::free_retired(std::uint64_t below) {
+  std::vector<Retired> freed;
+  std::size_t nodes = 0;
+  for (Retired& part : std::span(retired_).first(std::min(part_of(below), retired_.size()))) {
+    if (part.bytes > 0 || !part.directories.empty()) {
+      bytes_ -= part.bytes;
+      nodes += part.pages.size() + part.bytes / Page::max_room;
+      freed.push_back(std::exchange(part, {}));
+    }
+  }
+  garbage_.add(std::move(freed), nodes);
 }
 
 // ---------------------------------------------------------------- cells
@@ -105,7 +114,7 @@ void CellEditor::take_out(Position at) {
   if (page.state(at.slot).is_outside) {
     const std::size_t bytes = page.outside_bytes(at.slot);
     add_bytes(-bytes);
-    pool_.retired_.bytes += is_frozen_ && page.shares_record(at.slot) ? bytes : 0;
+    add_retired_bytes(page.shares_record(at.slot) ? bytes : 0);
   }
   if (cells_.has_directory()) {
     cells_.directory().tally.add(page.state(at.slot), -1);
@@ -177,7 +186,7 @@ bool CellEditor::merge_with_next(std::size_t page) {
 }
 
 Page& CellEditor::writable(std::size_t page) {
-  if (is_frozen_ && cells_.has_directory() && cells_.directory().leaves[page].is_shared &&
+  if (retired_ != nullptr && cells_.has_directory() && cells_.directory().leaves[page].is_shared &&
       !mutant("frozen_rewritten")) {
     set_page(page, cells_.page(page).copy(cells_.page(page).room()));
   }
@@ -188,9 +197,9 @@ void CellEditor::release_page(std::size_t page) {
   Page::Ptr old(cells_.page_pointer(page));
   add_bytes(-old->bytes());
   if (cells_.has_directory() && std::exchange(cells_.directory().leaves[page].is_shared, false) &&
-      is_frozen_) {
-    pool_.retired_.bytes += old->bytes();
-    pool_.retired_.pages.push_back(std::move(old));
+      retired_ != nullptr) {
+    add_retired_bytes(old->bytes());
+    retired_->pages.push_back(std::move(old));
   }
 }
 
@@ -245,6 +254,13 @@ void CellEditor::add_bytes(std::size_t bytes) {
   }
 }
 
+void CellEditor::add_retired_bytes(std::size_t bytes) {
+  if (retired_ != nullptr) {
+    retired_->bytes += bytes;
+    pool_.bytes_ += bytes;
+  }
+}
+
 void CellEditor::point_to(const void* address, std::uint64_t kind_bit) {
   cells_ =
       Cells(std::bit_cast<std::uint64_t>(address) | kind_bit | (cells_.bits() & Cells::closed_bit));
@@ -270,10 +286,12 @@ Directory& CellEditor::directory() {
 // Of several pages a checkpoint reads only those with its changes (`DirtyCells`), so eviction can
 // still free the others.
 void CellEditor::leave_to_checkpoint(Marks frozen) {
-  PagePool::Retired& retired = pool_.retired_;
+  if (retired_ == nullptr) {
+    return;
+  }
   if (cells_.has_directory()) {
-    Directory& old = *retired.directories.emplace_back(&cells_.directory());
-    retired.bytes += sizeof(Directory) + old.leaves.size() * leaf_bytes;
+    Directory& old = *retired_->directories.emplace_back(&cells_.directory());
+    add_retired_bytes(sizeof(Directory) + old.leaves.size() * leaf_bytes);
     old.owns_pages = false;
     auto copy = std::make_unique<Directory>();
     copy->leaves = old.leaves;
@@ -287,8 +305,8 @@ void CellEditor::leave_to_checkpoint(Marks frozen) {
     }
     point_to(copy.release(), Cells::directory_bit);
   } else if (cells_.address() != nullptr) {
-    const Page& old = *retired.pages.emplace_back(cells_.page_pointer(0));
-    retired.bytes += old.bytes();
+    const Page& old = *retired_->pages.emplace_back(cells_.page_pointer(0));
+    add_retired_bytes(old.bytes());
     point_to(old.copy(old.room()).release(), 0);
   }
 }
@@ -297,11 +315,11 @@ void CellEditor::reset(Cells others) {
   const Cells old = std::exchange(cells_, others);
   const std::size_t bytes = old.bytes();
   pool_.bytes_ -= bytes;
-  pool_.retired_.bytes += is_frozen_ ? bytes : 0;
+  add_retired_bytes(bytes);
   if (!old.has_directory()) {
     old.destroy();
-  } else if (is_frozen_) {
-    pool_.retired_.directories.emplace_back(&old.directory());
+  } else if (retired_ != nullptr) {
+    retired_->directories.emplace_back(&old.directory());
   } else {
     pool_.garbage_.add(std::unique_ptr<Directory>(&old.directory()), bytes / Page::max_room);
   }

@@ -1,6 +1,7 @@
 // Changes the cells of one object: grows, splits, merges and copies its pages.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -18,26 +19,34 @@ class PagePool {
   PagePool(std::size_t page_cells, LazyFree& garbage)
       : page_cells_(page_cells), garbage_(garbage) {}
 
-  [[nodiscard]] std::size_t bytes() const { return bytes_ + retired_.bytes; }
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
   // Changes with every editor. A position stays valid as long as this does not.
   [[nodiscard]] std::uint64_t version() const { return version_; }
-  // Call this when no checkpoint reads pages any more.
-  void free_retired();
 
- private:
-  friend class CellEditor;
   // Pages and directories that have left their objects while a checkpoint reads them.
   struct Retired {
     std::vector<Page::Ptr> pages;
     std::vector<std::unique_ptr<Directory>> directories;
     std::size_t bytes = 0;
   };
+  // They are kept by the leading bits of the key hash, which is the order of a checkpoint.
+  static constexpr unsigned part_bits = 6;
+  [[nodiscard]] static std::size_t part_of(std::uint64_t key_hash) {
+    return key_hash >> (key_hash_bits - part_bits);
+  }
+  [[nodiscard]] Retired& retired(std::uint64_t key_hash) { return retired_[part_of(key_hash)]; }
+  [[nodiscard]] Retired& retired_to_end() { return retired_.back(); }
+  // Frees the parts below this key hash; by default all, with those that stay to the end.
+  void free_retired(std::uint64_t below = UINT64_MAX);
+
+ private:
+  friend class CellEditor;
 
   std::size_t page_cells_;
   LazyFree& garbage_;
-  std::size_t bytes_ = 0;
+  std::size_t bytes_ = 0;  // with the retired ones
   std::uint64_t version_ = 0;
-  Retired retired_;
+  std::array<Retired, (std::size_t{1} << part_bits) + 1> retired_;
 };
 
 // A checkpoint reads the `Cells` of an object as they were at its freeze. So the first change
@@ -51,12 +60,13 @@ class CellEditor {
   // An object with more cells has a directory, so that no command counts more slots.
   static constexpr std::size_t few_cells = 32;
 
-  // `is_frozen`: the running checkpoint writes this object.
-  CellEditor(Cells& cells, PagePool& pool, bool is_frozen)
-      : cells_(cells), pool_(pool), is_frozen_(is_frozen) {
+  // `retired` takes the pages that the running checkpoint may read; null if it reads none.
+  CellEditor(Cells& cells, PagePool& pool, PagePool::Retired* retired)
+      : cells_(cells), pool_(pool), retired_(retired) {
     ++pool.version_;
   }
-  // Call this before the first change since the freeze of the generation `frozen`.
+  // Call this before the first change since the freeze of the generation `frozen`. Does nothing if
+  // the checkpoint reads no page.
   void leave_to_checkpoint(Marks frozen);
 
   // `at` is the lower bound of the name. Neither function changes which names lie in gaps.
@@ -76,6 +86,7 @@ class CellEditor {
 
  private:
   void add_bytes(std::size_t bytes);  // negative numbers wrap around
+  void add_retired_bytes(std::size_t bytes);
   void point_to(const void* address, std::uint64_t kind_bit);
   [[nodiscard]] Page& writable(std::size_t page);
   void set_page(std::size_t page, Page::Ptr made);
@@ -91,7 +102,7 @@ class CellEditor {
 
   Cells& cells_;
   PagePool& pool_;
-  bool is_frozen_;
+  PagePool::Retired* retired_;
 };
 
 }  // namespace starling::replica
