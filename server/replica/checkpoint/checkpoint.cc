@@ -173,10 +173,15 @@ class CheckpointRun {
     const Cells& cells = frozen.changes.cells;
     bool has_new_counts = false;
     whole_.clear();
+    positions_.clear();
+    positions_.reserve(cells.size());  // so that their views stay valid
     for (std::size_t i = 0; i < cells.size(); ++i) {
       const CellView cell = cells.cell({0, i});
       has_new_counts = has_new_counts || cell.may_change_counts();
-      whole_.push_back({cell.kind(), cell.place(), cell.subkey, cell.bytes, cell.state.marks != 0});
+      const std::string_view subkey = cell.subkey.shared.empty()
+                                          ? cell.subkey.rest
+                                          : positions_.emplace_back(cell.subkey.text()).view();
+      whole_.push_back({cell.kind(), cell.place(), subkey, cell.bytes, cell.state.marks != 0});
     }
     return cells_.write_whole(frozen.prefix, frozen.changes.shape.get(), whole_, count_cells(cells),
                               has_new_counts && !mutant("new_counts_forgotten"));
@@ -186,7 +191,9 @@ class CheckpointRun {
     cells_.begin(frozen.prefix, frozen.changes.shape.get());
     for (const CellView cell : frozen.cells) {
       if (!cell.state.is_partial) {
-        cells_.write(StoredCell{cell.kind(), cell.place(), cell.subkey, cell.bytes});
+        const Subkey position = cell.subkey.shared.empty() ? Subkey() : cell.subkey.text();
+        cells_.write(StoredCell{cell.kind(), cell.place(),
+                                position.empty() ? cell.subkey.rest : position.view(), cell.bytes});
       } else if (const auto joined = base_.read(frozen.key(), cell.name(), cell); !joined) {
         return std::unexpected(joined.error());
       } else if (*joined) {
@@ -378,6 +385,7 @@ class CheckpointRun {
   std::uint64_t reported_bytes_ = 0;
   std::string prefix_;             // of the object being written
   std::vector<StoredCell> whole_;  // its cells
+  std::vector<Subkey> positions_;  // those of their subkeys that the page has in two pieces
 };
 
 }  // namespace

@@ -79,7 +79,7 @@ WalkOn CellWalk::visit_cell(ObjectEntry& entry, Cells::Position at, const WalkVi
   table_.count_visits();
   // A move would wait for the bytes that were just copied (store forwarding).
   std::destroy_at(&name_);
-  std::construct_at(&name_, cell.kind(), cell.place(), cell.subkey);
+  ::new (&name_) CellName(cell.name());
   is_behind_ = has_moved_ = true;
   decode_value(cell, table_.origins(), value_);
   if (cell.presence() == Presence::present) {
@@ -135,7 +135,7 @@ LastNames last_in_memory(MemTable& table, const Cells& cells, const CellName& be
       table.checkpoints().note_dead_cell();
     }
     if (--count == 0) {
-      names.from = cell.subkey;
+      names.from = std::string(cell.subkey);
       break;
     }
   }

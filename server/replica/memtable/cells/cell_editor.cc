@@ -18,6 +18,17 @@ bool is_oversized(const Page& page, std::size_t needed) {
   return page.room() > 2 * needed + small;
 }
 
+// The pages at the ends of a long list or stream fill up soon, so they get all their room at once.
+bool is_growing_end(const Cells& cells, std::size_t page, CellKind kind) {
+  constexpr std::size_t many_pages = 16;
+  return has_position(kind) && cells.page_count() >= many_pages &&
+         (page == 0 || page + 1 == cells.page_count());
+}
+
+std::string_view base_for(const NewCell& cell) {
+  return cell.name.subkey().substr(0, Page::max_base);
+}
+
 }  // namespace
 
 void PagePool::free_retired(std::uint64_t below) {
@@ -38,7 +49,7 @@ void PagePool::free_retired(std::uint64_t below) {
 CellEditor::Position CellEditor::insert(Position at, NewCell cell) {
   cell.state.follows_gap = cells_.has_gap_before(at);
   if (cells_.page_count() == 0) {
-    add_page(0, Page::make(Page::room_for(cell)));
+    add_page(0, Page::make(Page::room_for(cell, {})));
   } else if (cells_.is_end(at)) {
     at = {at.page - 1, cells_.page(at.page - 1).size()};
   }
@@ -82,16 +93,21 @@ void CellEditor::set_gap_before(Position at, bool has_gap) {
 
 // `at` may lie behind the last slot of its page, and the page may be empty.
 CellEditor::Position CellEditor::put(Position at, const NewCell& cell) {
-  const std::size_t room = Page::room_for(cell);
-  const auto is_full = [&](const Page& page) {
-    return page.size() >= pool_.page_cells_ || page.used() + room > Page::max_room;
-  };
-  while (is_full(cells_.page(at.page))) {
-    at = split(at);
+  const CellKind kind = cell.name.kind();
+  if (has_position(kind)) {
+    choose_base(at.page, cell);
   }
-  const Page& old = cells_.page(at.page);
-  if (const std::size_t needed = old.used() + room;
-      needed > old.room() || is_oversized(old, needed)) {
+  const auto room_with_cell = [&] {
+    return cells_.page(at.page).used() + Page::room_for(cell, cells_.page(at.page).base());
+  };
+  std::size_t needed = room_with_cell();
+  while (needed > Page::max_room || cells_.page(at.page).size() >= pool_.page_cells_) {
+    at = split(at, cell);
+    needed = room_with_cell();
+  }
+  if (const Page& old = cells_.page(at.page); needed > old.room()) {
+    set_page(at.page, old.copy(is_growing_end(cells_, at.page, kind) ? Page::max_room : needed));
+  } else if (is_oversized(old, needed) && !is_growing_end(cells_, at.page, kind)) {
     set_page(at.page, old.copy(needed));
   }
   Page& page = writable(at.page);
@@ -106,6 +122,23 @@ CellEditor::Position CellEditor::put(Position at, const NewCell& cell) {
     directory();
   }
   return at;
+}
+
+// Makes the position of the new cell the base of its page, if that is the first one or saves room.
+void CellEditor::choose_base(std::size_t page, const NewCell& cell) {
+  const Page& old = cells_.page(page);
+  const std::string_view base = base_for(cell);
+  if (!old.prefers_base(base)) {
+    return;
+  }
+  const std::size_t needed =
+      base.size() + old.used_by(0, old.size(), base) + Page::room_for(cell, base);
+  const std::size_t with_old_base = old.used() + Page::room_for(cell, old.base());
+  if (needed <= Page::max_room && (needed < with_old_base || old.base().empty())) {
+    Page::Ptr made = Page::make(needed, base);
+    made->append(old, 0, old.size());
+    set_page(page, std::move(made));
+  }
 }
 
 // Leaves the leaf out of date.
@@ -136,7 +169,8 @@ CellEditor::Position CellEditor::remove(Position at, bool leaves_gap) {
   const bool is_thin = page.used() < Page::max_room / 4;
   if (is_thin && at.page > 0 && merge_with_next(at.page - 1)) {
     at = {at.page - 1, cells_.page(at.page - 1).size() - from_end};
-  } else if (!(is_thin && merge_with_next(at.page)) && is_oversized(page, page.used())) {
+  } else if (!(is_thin && merge_with_next(at.page)) && is_oversized(page, page.used()) &&
+             !is_growing_end(cells_, at.page, page.kind(page.size() - 1))) {
     set_page(at.page, page.copy(page.used()));
   }
   update_leaf(at.page);
@@ -147,16 +181,21 @@ CellEditor::Position CellEditor::remove(Position at, bool leaves_gap) {
 
 // Cells that come in order would leave half of each page free. So a page splits at the new cell if
 // that lies near one of its ends. A header and a deadline precede the first element of a list.
-CellEditor::Position CellEditor::split(Position at) {
+CellEditor::Position CellEditor::split(Position at, const NewCell& cell) {
   constexpr std::size_t near = 2;
   directory();
   const Page& page = cells_.page(at.page);
   const std::size_t size = page.size();
+  if (at.slot == size && has_position(cell.name.kind())) {
+    update_leaf(at.page);
+    add_page(at.page + 1, Page::make(Page::max_base, base_for(cell)));
+    return {at.page + 1, 0};
+  }
   const bool is_near_end = at.slot <= near || at.slot + near > size;
   const std::size_t middle = is_near_end ? std::clamp<std::size_t>(at.slot, 1, size - 1) : size / 2;
-  const std::size_t upper_bytes = page.used_by(middle, size);
-  Page::Ptr lower = Page::make(page.used() - upper_bytes);
-  Page::Ptr upper = Page::make(upper_bytes);
+  const std::size_t upper_bytes = page.used_by(middle, size, page.base());
+  Page::Ptr lower = Page::make(page.used() - upper_bytes, page.base());
+  Page::Ptr upper = Page::make(upper_bytes + page.base().size(), page.base());
   lower->append(page, 0, middle);
   upper->append(page, middle, size);
   set_page(at.page, std::move(lower));
@@ -174,11 +213,18 @@ bool CellEditor::merge_with_next(std::size_t page) {
   }
   const Page& lower = cells_.page(page);
   const Page& upper = cells_.page(page + 1);
-  const std::size_t used = lower.used() + upper.used();
-  if (used > Page::max_room / 2 || lower.size() + upper.size() >= pool_.page_cells_) {
+  if (lower.used() + upper.used() > Page::max_room / 2 ||
+      lower.size() + upper.size() >= pool_.page_cells_) {
     return false;
   }
-  Page::Ptr both = lower.copy(used);
+  const std::string_view base = (lower.size() < upper.size() ? upper : lower).base();
+  const std::size_t used =
+      base.size() + lower.used_by(0, lower.size(), base) + upper.used_by(0, upper.size(), base);
+  if (used > Page::max_room / 2) {
+    return false;
+  }
+  Page::Ptr both = Page::make(used, base);
+  both->append(lower, 0, lower.size());
   both->append(upper, 0, upper.size());
   set_page(page, std::move(both));
   remove_page(page + 1);

@@ -95,7 +95,8 @@ class CellEditor {
   void release_page(std::size_t page);
   void update_leaf(std::size_t page);
   [[nodiscard]] Position put(Position at, const NewCell& cell);
-  [[nodiscard]] Position split(Position at);
+  void choose_base(std::size_t page, const NewCell& cell);
+  [[nodiscard]] Position split(Position at, const NewCell& cell);
   void take_out(Position at);
   [[nodiscard]] Position remove(Position at, bool leaves_gap);
   [[nodiscard]] bool merge_with_next(std::size_t page);

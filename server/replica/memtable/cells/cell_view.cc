@@ -37,6 +37,12 @@ VersionVector read_kill_context(ByteReader& in) {
 
 }  // namespace
 
+Subkey SubkeyView::text() const {
+  Subkey joined = Subkey::with_padding(shared, size());
+  rest.copy(joined.data() + shared.size(), rest.size());
+  return joined;
+}
+
 void decode_value(const CellView& cell, const OriginTable& origins, CellValue& value) {
   const std::string_view stored = cell.stored();
   if (auto* const dotted = std::get_if<DottedCell>(&value)) {

@@ -28,19 +28,49 @@ struct CellState {
 };
 static_assert(sizeof(CellState) == 1);
 
+// True for the kinds whose subkeys are positions. Neighbours differ only in their last bytes.
+[[nodiscard]] constexpr bool has_position(CellKind kind) {
+  return kind == CellKind::list_element || kind == CellKind::stream_entry;
+}
+
+// A subkey in two pieces, because a page stores the common part of its positions once.
+struct SubkeyView {
+  SubkeyView() = default;
+  SubkeyView(std::string_view whole) : rest(whole) {}
+  SubkeyView(std::string_view first, std::string_view second) : shared(first), rest(second) {}
+
+  [[nodiscard]] std::size_t size() const { return shared.size() + rest.size(); }
+  [[nodiscard]] Subkey text() const;
+  explicit operator std::string() const { return std::string(shared).append(rest); }
+  // As std::string_view::compare.
+  [[nodiscard]] int compare(std::string_view other) const {
+    const int order = shared.empty() ? 0 : shared.compare(other.substr(0, shared.size()));
+    return order != 0 ? order : rest.compare(other.substr(shared.size()));
+  }
+  [[nodiscard]] bool starts_with(std::string_view prefix) const {
+    return shared.empty() ? rest.starts_with(prefix) : text().view().starts_with(prefix);
+  }
+
+  std::string_view shared;  // empty unless it is a position
+  std::string_view rest;
+};
+
 // The views end with the next change of the object, and with the next read from the disk.
 struct CellView {
   std::uint64_t order = 0;  // as CellName::order
-  std::string_view subkey{};
+  SubkeyView subkey{};
   // As by `encode_stored`; empty if the cell is. A partial cell has bytes(that) | kill context.
   std::string_view bytes{};
   CellState state{};
 
   [[nodiscard]] CellKind kind() const { return static_cast<CellKind>(order >> 32); }
   [[nodiscard]] std::uint32_t place() const { return static_cast<std::uint32_t>(order); }
-  [[nodiscard]] CellName name() const { return {kind(), place(), subkey}; }
+  [[nodiscard]] CellName name() const {
+    return subkey.shared.empty() ? CellName(kind(), place(), subkey.rest)
+                                 : CellName(kind(), place(), subkey.text());
+  }
   [[nodiscard]] bool lies_before(const CellName& name) const {
-    return order != name.order() ? order < name.order() : subkey < name.subkey();
+    return order != name.order() ? order < name.order() : subkey.compare(name.subkey()) < 0;
   }
 
   // The siblings or parts, without a kill context.

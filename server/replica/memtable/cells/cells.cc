@@ -37,18 +37,24 @@ std::size_t Cells::page_of(std::uint64_t key) const {
 
 // A comparison of subkeys reads a page. Lists and streams are used at their ends, so these come
 // first. A queue is used next to its removed elements, where the last search has ended.
+// The result may be the last page although the name lies behind it.
 std::size_t Cells::page_of(std::uint64_t key, std::string_view subkey) const {
   const auto& leaves = directory().leaves;
   const auto lies_before = [&](std::size_t i) {
-    return leaves[i].last_key == key && leaves[i].page->subkey(leaves[i].page->size() - 1) < subkey;
+    const Directory::Leaf& leaf = leaves[i];
+    return leaf.last_key != key ? leaf.last_key < key
+                                : leaf.page->subkey(leaf.page->size() - 1).compare(subkey) < 0;
   };
-  const std::size_t first = page_of(key);
   const std::size_t end = leaves.size();
+  if (has_position(static_cast<CellKind>(key >> 32)) && end > 1 && lies_before(end - 2)) {
+    return end - 1;
+  }
+  const std::size_t first = page_of(key);
   if (first == end || !lies_before(first)) {
     return first;
   }
   if (first + 2 >= end || lies_before(end - 2)) {
-    return lies_before(end - 1) ? end : end - 1;
+    return end - 1;
   }
   std::uint32_t& inner = directory().notes.inner_page;
   if (inner <= first || inner >= end || !lies_before(inner - 1) || lies_before(inner)) {

@@ -158,7 +158,7 @@ class Cells {
   [[nodiscard]] std::size_t page_of(std::uint64_t key) const;
   [[nodiscard]] bool is_at(Position at, const CellName& name) const {
     return !is_end(at) && page(at.page).key(at.slot) == sort_key(name) &&
-           page(at.page).subkey(at.slot) == name.subkey();
+           page(at.page).subkey(at.slot).compare(name.subkey()) == 0;
   }
 
   [[nodiscard, gnu::always_inline]] CellView cell(Position at) const {

@@ -4,6 +4,30 @@
 #include <utility>
 
 namespace starling::replica {
+namespace {
+
+// The lower bound of an end. Usually only a header and a deadline precede the elements, and nothing
+// follows them.
+Cells::Found start_of_search(const Cells& cells, const ListBounds* bounds, bool left) {
+  constexpr CellKind kind = CellKind::list_element;
+  constexpr int max_attributes = 3;
+  if (bounds != nullptr && (left ? !bounds->first.empty() : bounds->last.has_value())) {
+    return cells.seek({kind, left ? bounds->first : *bounds->last});
+  }
+  if (!left) {
+    const bool ends_with_list = cells.page_count() > 0 && cells.last_kind() <= kind;
+    return {ends_with_list ? cells.end() : cells.lower_bound(CellName::behind(kind)), false};
+  }
+  Cells::Position at;
+  for (int passed = 0; !cells.is_end(at) && cells.kind(at) < kind; at = cells.next(at)) {
+    if (++passed > max_attributes) {
+      return cells.seek(CellName::first_at(kind));
+    }
+  }
+  return {at, !cells.is_end(at) && cells.kind(at) == kind && cells.cell(at).subkey.size() == 0};
+}
+
+}  // namespace
 
 std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::size_t number) {
   constexpr CellKind kind = CellKind::list_element;
@@ -14,13 +38,8 @@ std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::s
   }
   const bool left = end == ListEnd::left;
   const ListBounds* const bounds = cells.bounds(kind);
-  const CellName start = bounds != nullptr && (left || bounds->last)
-                             ? CellName(kind, left ? bounds->first : *bounds->last)
-                         : left ? CellName::first_at(kind)
-                                : CellName::behind(kind);
   // The search moves from one border between two cells to the next.
-  auto [border, is_at_start] = cells.seek(start);
-  bool may_cross_gap = start.kind() == kind && is_at_start;
+  auto [border, may_cross_gap] = start_of_search(cells, bounds, left);
   if (may_cross_gap && !left) {
     border = cells.next(border);
   }
@@ -43,7 +62,7 @@ std::optional<CellView> element_near_end(const Cells& cells, ListEnd end, std::s
       continue;
     }
     if (seen == 0 && passed >= (bounds != nullptr ? 4 : many_removed)) {
-      note_end(cells, kind, end, cells.cell(at).subkey);
+      note_end(cells, kind, end, cells.cell(at).subkey.text());
     }
     if (seen++ == number) {
       cells.note_use(at);

@@ -64,9 +64,13 @@ struct Tally {
 
 // A slotted page (Gray, Reuter 1992) in one allocation:
 //
-//   page:    head | slots in the order of names ... free ... records in any order
+//   page:    head | slots in the order of names ... free ... records in any order | base
 //   slot:    sort key u40 | CellState | distance of the record from the end u16
 //   record:  bytes(subkey) | bytes(cell), or a pointer to a long record that lies outside
+//
+// The *base* is the position of a list element or stream entry that the page has, or once had. The
+// record of such a cell begins with the number of bytes that it shares with the base, and has only
+// the rest of its subkey. Example: with the base "abcd", the position "abxy" is 2 | bytes("xy").
 //
 // No unused byte lies between two records. Copies of a page share its long records.
 // Runs on: main thread. A checkpoint reads pages that no longer change.
@@ -79,9 +83,10 @@ class Page {
 
   static constexpr std::size_t head_bytes = 10;
   static constexpr std::size_t max_room = 2048 - head_bytes;
+  static constexpr std::size_t max_base = 32;
 
-  // An empty page with at least so much room for slots and records.
-  [[nodiscard]] static Ptr make(std::size_t room);
+  // An empty page with at least so much room for slots, records and the base.
+  [[nodiscard]] static Ptr make(std::size_t room, std::string_view base = {});
   [[nodiscard]] Ptr copy(std::size_t room) const;
   Page(const Page&) = delete;
   Page& operator=(const Page&) = delete;
@@ -93,13 +98,16 @@ class Page {
   }
   [[nodiscard]] CellKind kind(std::size_t i) const { return slots()[i].kind; }
   [[nodiscard]] CellState state(std::size_t i) const { return slots()[i].state; }
-  [[nodiscard, gnu::always_inline]] std::string_view subkey(std::size_t i) const {
-    return read_bytes(record(i));
+  [[nodiscard, gnu::always_inline]] SubkeyView subkey(std::size_t i) const {
+    const char* const at = record(i);
+    return has_position(kind(i))
+               ? SubkeyView({base().data(), static_cast<std::uint8_t>(*at)}, read_bytes(at + 1))
+               : SubkeyView(read_bytes(at));
   }
   [[nodiscard, gnu::always_inline]] CellView cell(std::size_t i) const {
-    const std::string_view name = subkey(i);
+    const SubkeyView name = subkey(i);
     return {has_place(kind(i)) ? key(i) : key(i) >> 32 << 32, name,
-            read_bytes(name.data() + name.size()), state(i)};
+            read_bytes(name.rest.data() + name.rest.size()), state(i)};
   }
   // The first slot whose sort key is not less.
   [[nodiscard, gnu::always_inline]] std::size_t lower_bound(std::uint64_t key) const {
@@ -108,21 +116,28 @@ class Page {
   // The first slot whose name is not less, and whether it is the same.
   [[nodiscard]] std::pair<std::size_t, bool> seek(std::uint64_t key, std::string_view subkey) const;
 
-  // Requires `room_for(cell)` free bytes.
+  [[nodiscard]] std::string_view base() const { return {end() - base_bytes_, base_bytes_}; }
+  // True if this position would probably be a better base: it shares little with the present one,
+  // and more with the cell in the middle. So the base follows a list that another origin refills.
+  [[nodiscard]] bool prefers_base(std::string_view position) const;
+
+  // Requires `room_for(cell, base())` free bytes.
   void insert(std::size_t i, const NewCell& cell);
   // Changes the bytes of a cell in place. Returns false unless they are as long as the old ones.
   [[nodiscard]] bool overwrite(std::size_t i, const NewCell& cell);
   void set_state(std::size_t i, CellState state);
   void erase(std::size_t i);
-  // Appends the cells [first, end) of another page. Requires room for them.
+  // Appends the cells [first, end) of another page. Requires room for them (`used_by`).
   void append(const Page& from, std::size_t first, std::size_t end);
 
   // -- memory --
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }  // without long records
-  [[nodiscard]] std::size_t room() const { return bytes_ - head_bytes; }
+  [[nodiscard]] std::size_t bytes() const { return units_ * unit_bytes; }  // without long records
+  [[nodiscard]] std::size_t room() const { return bytes() - head_bytes; }
   [[nodiscard]] std::size_t used() const { return size() * sizeof(Slot) + record_bytes_; }
-  [[nodiscard]] std::size_t used_by(std::size_t first, std::size_t end) const;
-  [[nodiscard]] static std::size_t room_for(const NewCell& cell);
+  // The room that cells need in a page with this base, besides the base itself.
+  [[nodiscard]] std::size_t used_by(std::size_t first, std::size_t end,
+                                    std::string_view base) const;
+  [[nodiscard]] static std::size_t room_for(const NewCell& cell, std::string_view base);
   // The memory of long records: of one cell, or of all.
   [[nodiscard]] std::size_t outside_bytes(std::size_t i) const;
   [[nodiscard]] std::size_t outside_bytes() const;
@@ -140,13 +155,15 @@ class Page {
   };
   class LongRecord;
 
-  explicit Page(std::size_t bytes) : bytes_(static_cast<std::uint16_t>(bytes)) {}
+  static constexpr std::size_t unit_bytes = 16;  // divides each size of the allocator
+
+  explicit Page(std::size_t bytes) : units_(static_cast<std::uint8_t>(bytes / unit_bytes)) {}
   ~Page();
 
   [[nodiscard]] const Slot* slots() const { return reinterpret_cast<const Slot*>(this + 1); }
   [[nodiscard]] Slot* slots() { return reinterpret_cast<Slot*>(this + 1); }
-  [[nodiscard]] const char* end() const { return reinterpret_cast<const char*>(this) + bytes_; }
-  [[nodiscard]] char* end() { return reinterpret_cast<char*>(this) + bytes_; }
+  [[nodiscard]] const char* end() const { return reinterpret_cast<const char*>(this) + bytes(); }
+  [[nodiscard]] char* end() { return reinterpret_cast<char*>(this) + bytes(); }
   [[nodiscard, gnu::always_inline]] const char* record(std::size_t i) const {
     return state(i).is_outside ? outside_record(i) : address(i);
   }
@@ -157,8 +174,9 @@ class Page {
   [[nodiscard]] std::size_t inside_bytes(std::size_t i) const;
   [[nodiscard]] char* add_slot(std::size_t i, Slot slot, std::size_t record_bytes);
 
-  std::uint16_t bytes_;
-  std::uint16_t record_bytes_ = 0;
+  std::uint8_t units_;
+  std::uint8_t base_bytes_ = 0;
+  std::uint16_t record_bytes_ = 0;  // with the base
   Tally<std::uint8_t> tally_;
   std::uint8_t outside_cells_ = 0;
 };

@@ -46,7 +46,7 @@ Subkey List::last(ListEnd end) const {
     return {};
   }
   if (const auto element = near_end(end, 0)) {
-    return element->subkey;
+    return element->subkey.text();
   }
   const std::string found = tx_.position(object_.key(), end, 0);
   if (!found.empty() && tx_.empty()) {
