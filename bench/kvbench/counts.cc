@@ -6,6 +6,8 @@
 #include <filesystem>
 #include <fstream>
 #include <memory>
+#include <thread>
+#include <utility>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -35,7 +37,9 @@ struct Tolerance {
 };
 // Libraries choose their code by the processor, and compilers differ.
 constexpr std::array tolerances{Tolerance{"rows", 1.02, 0.01}, Tolerance{"log_bytes", 1.02, 1},
-                                Tolerance{"instructions", 1.15, 300}};
+                                Tolerance{"instructions", 1.15, 300},
+                                Tolerance{"dirty_key_bytes", 1.03, 2},
+                                Tolerance{"clean_key_bytes", 1.03, 2}};
 
 // A kvd under callgrind. Compactions do not count, because RocksDB decides when they run. Nor do
 // the return of freed memory, and INFO, which polls for the end of a checkpoint.
@@ -157,6 +161,31 @@ Json count_pattern(const CountOptions& options, const Workload& pattern, Profile
           {"instructions", each(instructions_in(profile), 1)}};
 }
 
+// The bytes that count against --memory for each key or member: after its write, and after a
+// checkpoint. A new node has no data of other patterns.
+Json count_key_bytes(const Context& context, const std::string& name, std::uint64_t keys) {
+  Server server(context.nursery, context.kvd("kvd", std::nullopt));
+  server.start();
+  const auto settled_bytes = [&] {
+    for (double before = -1;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+      const double now = metric_in(server.metrics(), "starling_table_bytes");
+      if (std::exchange(before, now) == now) {
+        return now;
+      }
+    }
+  };
+  const double empty = settled_bytes();
+  const auto each = [&] {
+    return std::round((settled_bytes() - empty) / static_cast<double>(keys));
+  };
+  const Workload pattern = workload_named(name, {.keys = keys});
+  const RespLoad load{.connections = 1, .pipeline = 16, .requests = pattern.preload_count};
+  check_answered(server, run_resp_load(server.port(), load, pattern.preload()));
+  const double dirty = each();
+  server.checkpoint(std::chrono::minutes(2));
+  return {{"dirty_key_bytes", dirty}, {"clean_key_bytes", each()}};
+}
+
 Json read_budget(const std::string& file) {
   std::ifstream in(file);
   Json budget = Json::parse(in, nullptr, false);
@@ -175,8 +204,8 @@ void check_budget(const Json& counts, const Json& budget, Report& report) {
       const double allowed = budget.value(Json::json_pointer("/" + pattern.key()) / count, 0.0);
       if (now > allowed * factor + slack || now < allowed / 2 - slack) {
         report.failed = true;
-        report.notes.push_back(fmt::format("error: {}: {} {} a command, but the budget is {}",
-                                           pattern.key(), now, count, allowed));
+        report.notes.push_back(fmt::format("error: {}: {} {}, but the budget is {}", pattern.key(),
+                                           now, count, allowed));
       }
     }
   }
@@ -190,12 +219,14 @@ Report count_patterns(const Context& context, const CountOptions& options) {
     check_file(options.write_budget);
   }
   Table table{.title = "Counts for one command, with its checkpoint",
-              .columns = {"pattern", "rows", "log bytes", "instructions"},
+              .columns = {"pattern", "rows", "log bytes", "instructions", "bytes a dirty key",
+                          "bytes a clean key"},
               .rows = {}};
   Json counts;
   ProfiledNode node(context);
   for (const std::string& name : options.patterns) {
     counts[name] = count_pattern(options, pattern_named(name, options.keys), node);
+    counts[name].update(count_key_bytes(context, name, options.keys));
     print_progress(name + ": " + counts[name].dump());
     table.rows.push_back({name});
     for (const Json& count : counts[name]) {

@@ -129,8 +129,8 @@ def scenario_bench_counts_fail_off_budget(lab):
     budget.write_text(json.dumps({"SET-EX": {"rows": 1000, "instructions": 1}}))
     done = bench(lab, "counts", "--only", "SET-EX", "-n", "16", "--budget", budget, "--profiles", lab.path)
     check_equal(done.returncode, 1, "the exit code")
-    for count in ("rows", "log_bytes", "instructions"):
-        check_contains(done.stdout + done.stderr, f"{count} a command, but the budget is", "the report")
+    for count in ("rows", "log_bytes", "instructions", "dirty_key_bytes", "clean_key_bytes"):
+        check_contains(done.stdout + done.stderr, f"{count}, but the budget is", "the report")
     check_contains((lab.path / "SET-EX.callgrind").read_text(), "starling::", "the profile")
     missing = bench(lab, "counts", env={"PATH": str(lab.path)})
     check_equal(missing.returncode, 1, "the exit code without valgrind")

@@ -13,7 +13,7 @@
 namespace starling::replica {
 
 void ExpiryQueue::set(const ObjectKey& object, std::optional<std::int64_t> unix_ms) {
-  if (!unix_ms || *unix_ms <= horizon_ms_) {
+  if (!unix_ms || *unix_ms <= hint_limit_ms_) {
     live_.set(object, unix_ms);
     return;
   }
@@ -33,17 +33,17 @@ void ExpiryQueue::note_unhinted(std::int64_t unix_ms) {
   }
 }
 
-// A walk begins when the first deadline without a hint is half as far as the horizon. That distance
-// grows with the dirty objects, so a walk ends in time, and walks take a small share of the CPU.
-// A clock that was set back leaves cursors ahead of it, and these would miss new rows.
-void ExpiryQueue::move_horizon(std::int64_t now_ms) {
+// A walk begins when the first deadline without a hint is half as far as the hint limit. That
+// distance grows with the dirty objects, so a walk ends in time, and walks take a small share of
+// the CPU. A clock that was set back leaves cursors ahead of it, and these would miss new rows.
+void ExpiryQueue::move_hint_limit(std::int64_t now_ms) {
   constexpr std::int64_t min_distance_ms = 5000;
   constexpr std::size_t objects_per_ms = 50;
   const FrozenMemTable* const frozen = generations_.frozen();
   const std::size_t objects =
       generations_.live().objects.size() + (frozen ? frozen->changes.objects.size() : 0);
   const auto distance_ms = min_distance_ms + static_cast<std::int64_t>(objects / objects_per_ms);
-  horizon_ms_ = std::max(moved(now_ms, distance_ms), rows_taken_through());
+  hint_limit_ms_ = std::max(moved(now_ms, distance_ms), rows_taken_through());
   if (!walk_ && first_unhinted_ms_ <= moved(now_ms, distance_ms / 2) &&
       !mutant("expiry_awaits_checkpoint")) {
     walk_.emplace();
@@ -85,7 +85,7 @@ void ExpiryQueue::add_hint(const ObjectEntry& entry) {
   const auto unix_ms = is_here && entry.cells.state(at).marks != 0
                            ? deadline_in(entry.cells.cell(at), origins_, offsets())
                            : std::nullopt;
-  if (unix_ms && *unix_ms <= horizon_ms_) {
+  if (unix_ms && *unix_ms <= hint_limit_ms_) {
     live_.set_earlier(entry.object(), *unix_ms);
   } else if (unix_ms) {
     note_unhinted(*unix_ms);
@@ -133,7 +133,7 @@ void ExpiryQueue::follow_clocks() {
 StoreResult<std::vector<ExpiryQueue::DueKey>> ExpiryQueue::take_due(std::int64_t now_ms,
                                                                     std::size_t count) {
   follow_clocks();
-  move_horizon(now_ms);
+  move_hint_limit(now_ms);
   if (walk_) {
     continue_walk();
   }

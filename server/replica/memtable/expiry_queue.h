@@ -20,7 +20,7 @@ namespace starling::replica {
 
 // A deadline that a checkpoint has written is a row of the deadline index, which cursors read.
 // Until then it is a hint in memory. Both may be earlier than the deadline (decision 0064). A key's
-// deadline beyond the *horizon*, some seconds ahead, gets no hint, because a checkpoint usually
+// deadline beyond the *hint limit*, some seconds ahead, gets no hint, because a checkpoint usually
 // comes first. Shortly before the earliest of them, a walk over the dirty objects adds the hints
 // that are still needed. So expiry never waits for a checkpoint. All times are on the clock of this
 // process. Runs on: main thread.
@@ -33,7 +33,7 @@ class ExpiryQueue {
 
   // Call this when a write has changed the deadline cell of a key. nullopt: it does not expire.
   void set(const ObjectKey& object, std::optional<std::int64_t> unix_ms);
-  // Adds a hint, also beyond the horizon, unless the key has an earlier one.
+  // Adds a hint, also beyond the hint limit, unless the key has an earlier one.
   void set_earlier(const ObjectKey& object, std::int64_t unix_ms) {
     live_.set_earlier(object, unix_ms);
   }
@@ -86,7 +86,7 @@ class ExpiryQueue {
     return clocks_ == nullptr ? nullptr : clocks_->offsets();
   }
   void follow_clocks();
-  void move_horizon(std::int64_t now_ms);
+  void move_hint_limit(std::int64_t now_ms);
   void continue_walk();
   [[nodiscard]] bool walk_over(const Generation& generation, std::size_t max_count);
   void add_hint(const ObjectEntry& entry);
@@ -104,7 +104,7 @@ class ExpiryQueue {
   Deadlines frozen_;  // those of the frozen one; its checkpoint writes them
   // Hints from before a clock was known: some of them may be due earlier than they say.
   std::deque<Deadlines> old_hints_;
-  std::int64_t horizon_ms_ = 0;
+  std::int64_t hint_limit_ms_ = 0;
   std::int64_t first_unhinted_ms_ = never_expires;  // no dirty deadline without a hint is earlier
   std::optional<HintWalk> walk_;
   std::deque<ObjectKey> latest_unhinted_;  // a few, for `sample`

@@ -79,6 +79,9 @@ void MemTable::prefetch(std::span<const PrefetchHint> asked) const {
   }
   SmallVector<std::pair<const Page*, std::uint64_t>, max_prefetched> elements;
   for (const auto& [cells, element] : found) {
+    if (cells->page_count() == 1 && cells->last_kind() == CellKind::list_element) {
+      prefetch_bytes(&cells->page(0), cells->page(0).bytes());  // a removal moves most records
+    }
     if (element == 0 || cells->page_count() < 2) {
       continue;
     }

@@ -94,6 +94,10 @@ class PageHistory {
     constexpr std::array kinds{CellKind::field_deadline, CellKind::hash_field,
                                CellKind::list_element};
     const auto number = random_() % 200;
+    if (random_() % 3 == 0) {  // as the positions of three origins
+      return {CellKind::list_element,
+              std::string(26, static_cast<char>(125 + number % 3 * 2)) + std::to_string(number)};
+    }
     return {kinds[random_() % kinds.size()],
             number == 0 ? ""
                         : std::to_string(number) + std::string(number % 50 == 1 ? 20'000 : 0, 'n')};
@@ -221,6 +225,23 @@ TEST_CASE("a list fills its pages at either end, and thin pages merge") {
     }
     CHECK(table.cells.page_count() < 5);
     CHECK(table.cells.bytes() < 4000);
+  }
+}
+
+TEST_CASE("a page stores the common part of its positions once, also after a change of origin") {
+  OwnedCells table;
+  table.put({{CellKind::header, "7"}, CellState(), "h"});
+  int pushed = 0;
+  for (const char origin : {'a', 'b', 'c'}) {
+    for (int i = 0; i < 20; ++i) {
+      const std::string position = std::string(28, origin) + std::to_string(1000 + pushed);
+      table.put({{CellKind::list_element, position}, CellState(), "v"});
+      if (++pushed > 20) {
+        table.edit().erase({0, 1});
+      }
+    }
+    CAPTURE(origin);
+    CHECK(table.cells.page(0).used() < 20 * 16 + 50);
   }
 }
 

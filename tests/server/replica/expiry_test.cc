@@ -68,7 +68,8 @@ TEST_CASE("an expired key is in no scan and no export, even before it is deleted
 // indexed, replayed, or in a failed checkpoint.
 class DeadlineHistory {
  public:
-  explicit DeadlineHistory(std::uint32_t seed) : random_(seed) {}
+  // Times are in units of so many milliseconds.
+  DeadlineHistory(std::uint32_t seed, int unit_ms) : random_(seed), unit_ms_(unit_ms) {}
 
   void go(int steps) {
     for (int i = 0; i < steps; ++i) {
@@ -84,7 +85,7 @@ class DeadlineHistory {
           }
           break;
         case 3:
-          group_.now_ms += static_cast<std::uint64_t>(below(20));
+          group_.now_ms += static_cast<std::uint64_t>(below(20 * unit_ms_));
           break;
         case 4:
         case 5:
@@ -94,7 +95,7 @@ class DeadlineHistory {
           group_.work([&](Transaction& transaction) { change(transaction); });
       }
     }
-    group_.now_ms += 1000;
+    group_.now_ms += static_cast<std::uint64_t>(1000 * unit_ms_);
     check();
   }
 
@@ -103,7 +104,7 @@ class DeadlineHistory {
 
   void change(Transaction& transaction) {
     const std::string key = "k" + std::to_string(below(10));
-    const std::int64_t at = transaction.now_ms() + below(60) - 2;
+    const std::int64_t at = transaction.now_ms() + below(60 * unit_ms_) - 2;
     Object object(transaction, {0, key});
     const int what = below(5);
     if (what != 2 || object.exists()) {
@@ -147,6 +148,7 @@ class DeadlineHistory {
   }
 
   std::mt19937 random_;
+  int unit_ms_;
   TestGroup group_{1};
   std::set<std::string> owed_;  // keys that were reported and have not changed since
 };
@@ -154,8 +156,56 @@ class DeadlineHistory {
 TEST_CASE("every key whose time is over is named, after any history") {
   for (std::uint32_t seed = 1; seed <= cases(100u); ++seed) {
     CAPTURE(seed);
-    DeadlineHistory(seed).go(300);
+    DeadlineHistory(seed, 1).go(300);
+    DeadlineHistory(seed, 300).go(300);  // most deadlines lie beyond the hint limit
   }
+}
+
+std::set<std::string> due_keys(TestGroup& group, std::int64_t now_ms) {
+  std::set<std::string> keys;
+  replica::ExpiryQueue& queue = group->memtable().expiry_queue();
+  do {
+    for (const auto due = queue.take_due(now_ms, 200); const auto& one : due.value()) {
+      keys.emplace(one.key.key);
+    }
+  } while (queue.next_deadline().value_or(never_expires) <= now_ms);
+  return keys;
+}
+
+TEST_CASE("a far deadline takes no memory until it is near, and is due although checkpoints fail") {
+  constexpr std::size_t keys = 10'000;  // several steps of a walk
+  TestGroup a(2);
+  const auto at = static_cast<std::int64_t>(a.now_ms) + 60'000;
+  a.work([&](Transaction& transaction) {
+    for (std::size_t i = 0; i < keys; ++i) {
+      put(transaction, std::to_string(i), at);
+    }
+  });
+  const replica::ExpiryQueue& queue = a->memtable().expiry_queue();
+  CHECK(due_keys(a, at - 10'000).empty());
+  CHECK(queue.bytes() == 0);
+  CHECK_FALSE(queue.sample(0, *a.store().snapshot()).value().empty());
+  REQUIRE(a.failed_checkpoint().error);
+  a.freeze();
+  CHECK(due_keys(a, at - 1000).empty());
+  CHECK(queue.bytes() > 0);
+  CHECK(due_keys(a, at).size() == keys);
+}
+
+TEST_CASE("a deadline is due although its row is written behind the cursor after a clock jump") {
+  TestGroup a(2);
+  const auto at = static_cast<std::int64_t>(a.now_ms) + 60'000;
+  a.work([&](Transaction& transaction) { put(transaction, "stored", at + 1000); });
+  a.checkpoint();
+  a.work([&](Transaction& transaction) {
+    for (int i = 0; i < 10'000; ++i) {
+      put(transaction, std::to_string(i));
+    }
+    put(transaction, "last", at);
+  });
+  REQUIRE(a->memtable().expiry_queue().take_due(at + 2000, 200).value().size() == 1);
+  a.checkpoint();
+  CHECK(due_keys(a, at + 2000).contains("last"));
 }
 
 TEST_CASE("index rows follow the deadlines of the stored keys") {

@@ -332,6 +332,85 @@ TEST_CASE("reads are what was written, through any freeze, failure, eviction and
   }
 }
 
+// Its checkpoints report each part of the key hashes.
+Group::Limits with_all_reports(Group::Limits limits = {}) {
+  limits.sort_bytes = 0;
+  return limits;
+}
+
+TEST_CASE("a checkpoint frees copies as it passes them, and passed objects get none") {
+  constexpr int keys = 1000;
+  TestGroup a(2, with_all_reports());
+  const auto write = [&](int first, char letter) {
+    for (int i = first; i < keys; i += 2) {
+      a.run(set("k" + std::to_string(i), std::string(400, letter)));
+    }
+  };
+  const auto page_bytes = [&] { return a->memtable().pages().bytes(); };
+  write(0, 'a');
+  write(1, 'a');
+  const std::size_t once = page_bytes();
+  a.freeze();
+  write(0, 'b');
+  CHECK(page_bytes() == once + once / 2);
+  std::vector<std::size_t> sizes;
+  a.write([&] { sizes.push_back(page_bytes()); });
+  REQUIRE(sizes.size() > 50);
+  CHECK(sizes[sizes.size() / 2] > once + once / 8);
+  CHECK(sizes[sizes.size() / 2] < once + once * 3 / 8);
+  CHECK(page_bytes() == once);
+  write(1, 'b');
+  CHECK(page_bytes() == once);
+}
+
+TEST_CASE("writes in the middle of a checkpoint change neither its file nor the next one") {
+  for (std::uint32_t seed = 1; seed <= cases(20u); ++seed) {
+    CAPTURE(seed);
+    std::mt19937 random(seed);
+    TestGroup a(2, with_all_reports(small_objects(8, seed % 2 == 0 ? 8'000 : 1u << 30)));
+    TestGroup calm(2);  // gets the same writes, but none during a checkpoint
+    std::vector<Command> commands;
+    const auto change = [&] {
+      const std::string key = "k" + std::to_string(random() % 20);
+      const std::string field = "e" + std::to_string(random() % 20);
+      const auto choice = random() % 16;
+      commands.push_back(choice == 0  ? del(key)
+                         : choice < 5 ? hash_del(key, {field})
+                                      : hash_set(key, {field, std::string(random() % 700, 'v')}));
+      a.run(commands.back());
+      a->memtable().eviction().evict();
+    };
+    const auto change_many = [&](int count) {
+      while (count-- > 0) {
+        change();
+      }
+    };
+    const auto catch_up = [&] {
+      for (const Command& command : std::exchange(commands, {})) {
+        calm.run(command);
+      }
+    };
+    const auto keys_in = [](TestGroup& group) { return group->memtable().key_counts().exact(0); };
+    for (int round = 0; round < 8; ++round) {
+      change_many(40);
+      catch_up();
+      calm.checkpoint();
+      a.freeze();
+      const bool fails = a.store().fail_checkpoints = random() % 3 == 0;
+      a.write([&] { change_many(5); });
+      a.store().fail_checkpoints = false;
+      REQUIRE_FALSE(commands.empty());
+      catch_up();
+      REQUIRE(keys_in(a).value() == keys_in(calm).value());
+      a.told();
+      if (!fails) {
+        REQUIRE(a.page(replica::SnapshotJobKind::export_) ==
+                calm.page(replica::SnapshotJobKind::export_));
+      }
+    }
+  }
+}
+
 // Strings and counters have several forms in memory, depending on the last write or checkpoint.
 TEST_CASE("reads of a string are what was written, whatever its size") {
   for (std::uint32_t seed = 1; seed <= cases(60u); ++seed) {

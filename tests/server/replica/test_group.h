@@ -126,12 +126,15 @@ class TestGroup {
     REQUIRE(!group_->memtable().checkpoints().freezing());
     job_ = group_->checkpoint(now_ms);
   }
-  // Runs the job. The group does not know it until `told`.
-  void write() {
+  // Runs the job. The group does not know its end until `told`. `meanwhile` runs after each report.
+  void write(const std::function<void()>& meanwhile = [] {}) {
     const auto synced = store_->sync();
     REQUIRE(synced);
     group_->synced(*synced);
-    done_ = job_->run(*store_);
+    done_ = job_->run(*store_, [&](const replica::CheckpointAdvanced& advanced) {
+      group_->checkpoint_advanced(advanced);
+      meanwhile();
+    });
     job_.reset();
   }
   void told() {

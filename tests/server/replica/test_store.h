@@ -66,6 +66,16 @@ class CountingSnapshot final : public Snapshot {
   std::shared_ptr<void> token_;
 };
 
+// A checkpoint that fails after its last row.
+class FailingCheckpoint final : public CheckpointWriter {
+ public:
+  StoreResult<void> put(std::string_view, std::string_view) override { return {}; }
+  StoreResult<void> erase(std::string_view) override { return {}; }
+  StoreResult<void> ingest() override {
+    return std::unexpected(StoreError{StoreError::Code::io, "the disk is on fire"});
+  }
+};
+
 class TestStore final : public Store {
  public:
   TestStore() = default;
@@ -116,7 +126,7 @@ class TestStore final : public Store {
   StoreResult<std::unique_ptr<CheckpointWriter>> begin_checkpoint(std::uint64_t position) override {
     if (fail_checkpoints) {
       ++failed_checkpoints;
-      return std::unexpected(StoreError{StoreError::Code::io, "the disk is on fire"});
+      return std::make_unique<FailingCheckpoint>();
     }
     return store_->begin_checkpoint(position);
   }

@@ -304,6 +304,30 @@ void renewed_during_failed_checkpoint(Stage& stage) {
   stage.expect_value(node, "k", "third");
 }
 
+// No index row names these keys: checkpoints fail, and then one takes minutes.
+void expiry_without_checkpoints(Stage& stage) {
+  const auto soon = [](replica::Config& config) {
+    config.checkpoint_age = std::chrono::seconds(1);
+  };
+  const NodeIndex node = stage.node(soon);
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(true);
+  const auto expect_on_time = [&](const std::string& key, std::uint64_t before) {
+    (void)stage.redis(node, "SET " + key + " v PX 40000");
+    stage.run(39 * second);
+    stage.expect(stage.view(node).expired_keys == before, "R4.4", key + " is deleted too early");
+    stage.run(2 * second);
+    stage.expect(stage.view(node).expired_keys == before + 1, "R4.4",
+                 "the delete of " + key + " waits for a checkpoint");
+  };
+  expect_on_time("live", 0);
+  stage.expect(stage.view(node).checkpoint_failures > 0, "R5.2", "no checkpoint has failed");
+  stage.cluster().delay_checkpoints(node, 200 * second);
+  expect_on_time("frozen", 1);
+  stage.cluster().delay_checkpoints(node, 0);
+  stage.cluster().disk(node).leave_no_room_for_checkpoints(false);
+  stage.run(200 * second);
+}
+
 // Expired content never mixes with new content, even if it was a counter or had another type.
 void write_after_expiry(Stage& stage) {
   TwoSides two(stage, {"INCRBY n 5", "PEXPIRE n 1000", "SADD k old", "PEXPIRE k 1000"});
@@ -364,6 +388,8 @@ constexpr std::array rows_of_expiry = {
     Scenario{"renewed_during_failed_checkpoint",
              "a deadline that changes while a checkpoint fails leaves no old index row",
              renewed_during_failed_checkpoint},
+    Scenario{"expiry_without_checkpoints",
+             "keys are deleted on time while checkpoints fail or hang", expiry_without_checkpoints},
     Scenario{"write_after_expiry", "a write to an expired key deletes the old value first",
              write_after_expiry},
 };

@@ -32,6 +32,9 @@ std::size_t Cells::page_of(std::uint64_t key) const {
   if (page_count() == 0 || leaves[0].last_key >= key) {
     return 0;  // as for each header and deadline
   }
+  if (page_count() > 1 && leaves[1].last_key >= key) {
+    return 1;  // the first page of a list or stream may have only those
+  }
   return first_not(1, page_count(), [&](std::size_t i) { return leaves[i].last_key < key; });
 }
 
@@ -46,14 +49,15 @@ std::size_t Cells::page_of(std::uint64_t key, std::string_view subkey) const {
                                 : leaf.page->subkey(leaf.page->size() - 1).compare(subkey) < 0;
   };
   const std::size_t end = leaves.size();
-  if (has_position(static_cast<CellKind>(key >> 32)) && end > 1 && lies_before(end - 2)) {
+  const bool is_position = has_position(static_cast<CellKind>(key >> 32));
+  if (is_position && end > 1 && lies_before(end - 2)) {
     return end - 1;
   }
   const std::size_t first = page_of(key);
   if (first == end || !lies_before(first)) {
     return first;
   }
-  if (first + 2 >= end || lies_before(end - 2)) {
+  if (first + 2 >= end || (!is_position && lies_before(end - 2))) {
     return end - 1;
   }
   std::uint32_t& inner = directory().notes.inner_page;

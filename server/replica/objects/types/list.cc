@@ -200,6 +200,13 @@ void List::remove(std::span<const Element> elements) {
 
 void List::trim(std::size_t first, std::size_t count) {
   const std::size_t behind = size() - first - count;
+  if (first + behind == 1) {  // the usual case for a list that is trimmed after each push
+    if (const auto element = near_end(first == 1 ? ListEnd::left : ListEnd::right, 0);
+        element && element->state.is_visible) {
+      tx_.remove({object_.key(), element->name()}, {.base = Presence::present});
+      return;
+    }
+  }
   std::string head = first > 0 ? position(0) : std::string();
   std::string tail = position(first + count);
   remove_from(std::move(head), first);

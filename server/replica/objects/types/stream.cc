@@ -52,7 +52,6 @@ class TrimmedEntries {
     return std::move(ids_);
   }
 
- private:
   // Looks ahead, so that an XADD does not visit a block that stays.
   [[nodiscard]] bool may_begin(const StreamId& id, std::uint64_t number) const {
     if (!rule_.length) {
@@ -63,6 +62,8 @@ class TrimmedEntries {
     const std::uint64_t in_block = std::min(left, behind_block - number);
     return left - in_block >= *rule_.length;
   }
+
+ private:
   // Removes the gathered block if all of it may go.
   bool take_block() {
     const std::vector<StreamId> block = std::exchange(block_, {});
@@ -290,6 +291,16 @@ std::uint64_t Stream::remove(std::span<const StreamId> ids) {
 std::uint64_t Stream::trim(const StreamTrim& rule) {
   const std::uint64_t size = this->size();
   TrimmedEntries trimmed(rule, size);
+  if (rule.in_blocks && begins_as_stored_ && !begin_.empty()) {
+    // Nearly each XADD keeps the first block. A walk would first merge the new entry with memory.
+    const CellView first =
+        tx_.memtable().in_memory(object_.key()).find({CellKind::stream_entry, begin_});
+    const auto entry =
+        first.presence() == Presence::present ? only_payload(first.bytes) : std::nullopt;
+    if (entry && !trimmed.may_begin(stream_id(begin_), decode_stream_entry(*entry).number)) {
+      return 0;
+    }
+  }
   if (!rule.length || size > *rule.length) {
     for_each({}, last_stream_id,
              [&](const StreamId& id, const DottedCell& cell) { return trimmed.see(id, cell); });
