@@ -27,13 +27,15 @@ starling_library(starling_rocksdb
     rocksdb/checkpoint_file.cc
     rocksdb/compaction_room.cc
     rocksdb/compaction_trigger.cc
+    rocksdb/dead_bytes.cc
     rocksdb/directory.cc
     rocksdb/errors.cc
-    rocksdb/footer_check.cc
+    rocksdb/files/footer_check.cc
+    rocksdb/files/manifest_guard.cc
+    rocksdb/files/table_reads.cc
     rocksdb/free_space.cc
     rocksdb/full_compaction.cc
     rocksdb/incoming_folder.cc
-    rocksdb/manifest_guard.cc
     rocksdb/object_prefix.cc
     rocksdb/rocksdb_store.cc
     rocksdb/sorted_side_file.cc

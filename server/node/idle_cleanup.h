@@ -1,4 +1,4 @@
-// Frees disk space once a node has no more writes.
+// Frees disk space once a node has no more writes, and after large deletes.
 #pragma once
 
 #include <cstdint>
@@ -18,6 +18,7 @@ class IdleCleanup {
   void after_second() {
     shrink_log();
     shrink_state();
+    store_.reclaim_space();
   }
 
  private:

@@ -53,12 +53,13 @@ StoreResult<void> CheckpointFile::open() {
 
 StoreResult<void> CheckpointFile::put(std::string_view key, std::string_view value) {
   TRY(accept(key, key.size() + value.size()));
+  changes_.note_put(key.size() + value.size());
   return checked(writer_.Put(slice(key), slice(value)));
 }
 
 StoreResult<void> CheckpointFile::erase(std::string_view key) {
   TRY(accept(key, key.size()));
-  ++deletes_;
+  changes_.note_delete(key);
   return checked(writer_.Delete(slice(key)));
 }
 
@@ -127,7 +128,7 @@ StoreResult<void> CheckpointFile::ingest() {
   }
   stage_ = Stage::ended;
   hit(state_.options_.failpoint, "checkpoint file ready");
-  return state_.ingest(files_, position_, deletes_);
+  return state_.ingest(files_, position_, changes_);
 }
 
 StoreResult<void> CheckpointFile::checked(const rocksdb::Status& status) {

@@ -14,8 +14,9 @@
 namespace starling {
 
 StoreResult<std::unique_ptr<FullCompaction>> FullCompaction::begin(rocksdb::DB& database,
-                                                                   CompactionRoom& room) {
-  std::unique_ptr<FullCompaction> compaction(new FullCompaction(database, room));
+                                                                   CompactionRoom& room,
+                                                                   Goal goal) {
+  std::unique_ptr<FullCompaction> compaction(new FullCompaction(database, room, goal));
   try {
     compaction->result_ = std::async(std::launch::async, &FullCompaction::run, compaction.get());
   } catch (const std::system_error& error) {
@@ -39,6 +40,12 @@ std::optional<StoreResult<void>> FullCompaction::result() const {
 }
 
 StoreResult<void> FullCompaction::run() {
+  if (goal_ == Goal::no_deleted_rows) {
+    for (const Range& range : ranges()) {
+      TRY(compact(range, rocksdb::BottommostLevelCompaction::kSkip));
+    }
+    return {};
+  }
   set_compression("kZSTD");
   for (const Table& table : tables_in({})) {
     last_old_table_ = std::max(last_old_table_, table.file_number);

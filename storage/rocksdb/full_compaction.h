@@ -16,15 +16,21 @@
 
 namespace starling {
 
-// Drops tombstones and old versions that no snapshot needs, and compresses the other rows with
-// zstd. It takes one range of keys after the other. So it needs little disk space, and the files of
-// new checkpoints never wait for longer than a range takes.
-// Runs on: a thread of its own. Call its functions on the thread that opens the database.
+// Drops tombstones and old versions that no snapshot needs. It takes one range of keys after the
+// other. So it needs little disk space, and the files of new checkpoints never wait for longer than
+// a range takes. Runs on: a thread of its own. Call its functions on the thread that opens the
+// database.
 class FullCompaction {
  public:
+  enum class Goal : std::uint8_t {
+    no_deleted_rows,  // moves all rows to the last level
+    smallest_files,   // also writes all other tables again, and compresses with zstd
+  };
+
   // `database` and `room` are in use until there is a result.
   [[nodiscard]] static StoreResult<std::unique_ptr<FullCompaction>> begin(rocksdb::DB& database,
-                                                                          CompactionRoom& room);
+                                                                          CompactionRoom& room,
+                                                                          Goal goal);
   // Ends the work and waits for that. The database can then only be closed.
   void cancel();
   // Empty while the compaction runs.
@@ -37,7 +43,8 @@ class FullCompaction {
     std::optional<std::string> last;  // inclusive; empty: up to the end
   };
 
-  FullCompaction(rocksdb::DB& database, CompactionRoom& room) : database_(database), room_(room) {}
+  FullCompaction(rocksdb::DB& database, CompactionRoom& room, Goal goal)
+      : database_(database), room_(room), goal_(goal) {}
 
   [[nodiscard]] StoreResult<void> run();
   [[nodiscard]] std::vector<Range> ranges() const;
@@ -50,6 +57,7 @@ class FullCompaction {
 
   rocksdb::DB& database_;
   CompactionRoom& room_;
+  Goal goal_;
   std::uint64_t last_old_table_ = 0;  // the highest file number at the start
   std::shared_future<StoreResult<void>> result_;
 };

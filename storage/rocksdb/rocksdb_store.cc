@@ -313,13 +313,13 @@ StoreResult<std::optional<std::string>> RocksDbStore::get(std::string_view key) 
 }
 
 std::unique_ptr<Snapshot> RocksDbStore::snapshot() const {
-  return expand_key_rows(*this, parts_->state->snapshot(StateDatabase::Reach::disk));
+  return expand_key_rows(*this, parts_->state->snapshot(Reach::disk));
 }
 std::unique_ptr<Snapshot> RocksDbStore::latest_rows() const {
   return expand_key_rows(*this, parts_->state->latest_rows());
 }
 std::unique_ptr<Snapshot> RocksDbStore::cached_snapshot() const {
-  return expand_key_rows(*this, parts_->state->snapshot(StateDatabase::Reach::memory));
+  return expand_key_rows(*this, parts_->state->snapshot(Reach::memory));
 }
 
 StoreResult<std::unique_ptr<CheckpointWriter>> RocksDbStore::begin_checkpoint(
@@ -362,6 +362,10 @@ StoreResult<void> RocksDbStore::begin_full_compaction() {
 std::optional<StoreResult<void>> RocksDbStore::full_compaction_result() const {
   return parts_->state->full_compaction_result();
 }
+
+void RocksDbStore::reclaim_space() { parts_->state->reclaim_space(); }
+
+std::uint64_t RocksDbStore::searches() const { return parts_->state->searches(); }
 
 bool RocksDbStore::checkpoint_stalled() const { return parts_->state->stalled(); }
 

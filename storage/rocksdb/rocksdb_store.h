@@ -67,6 +67,11 @@ class RocksDbStore final : public Store {
   // while that runs. Runs on: main thread.
   [[nodiscard]] StoreResult<void> begin_full_compaction();
   [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;
+  // Begins a compaction in the background if deleted rows take a large part of the state.
+  // Runs on: main thread.
+  void reclaim_space();
+  // The lookups and seeks in the state so far. Any thread.
+  [[nodiscard]] std::uint64_t searches() const;
 
   StoreResult<void> append(std::uint64_t position, std::string_view record) override;
   StoreResult<std::uint64_t> sync() override;

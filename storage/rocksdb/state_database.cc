@@ -13,8 +13,9 @@
 #include "storage/disk/folder_exchange.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/footer_check.h"
-#include "storage/rocksdb/manifest_guard.h"
+#include "storage/rocksdb/files/footer_check.h"
+#include "storage/rocksdb/files/manifest_guard.h"
+#include "storage/rocksdb/files/table_reads.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_folder.h"
 #include "storage/rocksdb/state_snapshot.h"
@@ -76,7 +77,7 @@ std::uint64_t level0_checkpoints(rocksdb::DB& database) {
 
 std::shared_ptr<rocksdb::FileSystem> checked_files(const rocksdb::Env* env) {
   return with_manifest_guard(
-      with_footer_check(env != nullptr ? env->GetFileSystem() : rocksdb::FileSystem::Default()));
+      with_footer_check(env != nullptr ? env->GetFileSystem() : no_wait_file_system()));
 }
 
 }  // namespace
@@ -97,7 +98,7 @@ StateDatabase::~StateDatabase() { close_database(); }
 rocksdb::Options StateDatabase::database_options() const {
   rocksdb::Options options = state_options(options_.block_cache);
   options.env = env_.get();
-  options.listeners = {errors_, room_};
+  options.listeners = {errors_, room_, dead_bytes_};
   options.write_buffer_size = 64 << 10;  // never filled: all rows come in files
   options.max_background_jobs = 2;
   options.compression = rocksdb::kLZ4Compression;
@@ -150,6 +151,9 @@ void StateDatabase::close_database() {
     if (full_compaction_) {
       full_compaction_->cancel();
     }
+    if (reclamation_) {
+      reclamation_->cancel();
+    }
     (void)database_->Close();  // no data is buffered
     errors_->attach(nullptr);
     database_.reset();
@@ -188,9 +192,7 @@ std::unique_ptr<Snapshot> StateDatabase::snapshot(Reach reach) const {
   for (std::unique_lock lock(snapshot_mutex_);; ingestion_ended_.wait(lock)) {
     const rocksdb::Snapshot* snapshot = database_->GetSnapshot();
     if (const auto position = position_of(*snapshot)) {
-      return std::make_unique<StateSnapshot>(
-          *this, snapshot, *position,
-          reach == Reach::memory ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier);
+      return std::make_unique<StateSnapshot>(*this, snapshot, *position, reach);
     }
     database_->ReleaseSnapshot(snapshot);
   }
@@ -212,7 +214,7 @@ StoreResult<std::unique_ptr<StateFiles>> StateDatabase::link_files() const {
 
 std::unique_ptr<Snapshot> StateDatabase::latest_rows() const {
   const std::lock_guard lock(snapshot_mutex_);
-  return std::make_unique<StateSnapshot>(*this, nullptr, position_, rocksdb::kReadAllTier);
+  return std::make_unique<StateSnapshot>(*this, nullptr, position_, Reach::disk);
 }
 
 // RocksDB raises its sequence number after the last sync of an ingestion, even if that has failed.
@@ -256,12 +258,13 @@ StoreResult<std::unique_ptr<CheckpointWriter>> StateDatabase::open_checkpoint(
 }
 
 StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
-                                        std::uint64_t position, std::uint64_t deletes) {
+                                        std::uint64_t position, const RowChanges& changes) {
   if (position > log_.synced()) {
     return std::unexpected(
         refused(fmt::format("a checkpoint at {} must wait: the log is durable only up to {}",
                             position, log_.synced())));
   }
+  const std::int64_t shrinkage = DeadBytes::shrinkage(*database_, changes);
   trigger_.before_checkpoint(*database_);
   if (compacts_during_ingestion) {
     trigger_.postpone(*database_, files.size());
@@ -276,7 +279,8 @@ StoreResult<void> StateDatabase::ingest(const std::vector<std::string>& files,
     enable_deletions_once(*database_);
   }
   room_->checkpoint_arrived(*database_);
-  trigger_.after_checkpoint(*database_, deletes, log_.bounds().last > position_);
+  dead_bytes_->add(shrinkage);
+  trigger_.after_checkpoint(*database_, changes.deletes(), log_.bounds().last > position_);
   hit(options_.failpoint, "checkpoint ingested");
   return {};
 }
@@ -342,13 +346,24 @@ StoreResult<void> StateDatabase::begin_full_compaction() {
   if (!full_compaction_result()) {
     return std::unexpected(refused("another full compaction is running"));
   }
-  auto compaction = TRY(FullCompaction::begin(*database_, *room_));
+  auto compaction =
+      TRY(FullCompaction::begin(*database_, *room_, FullCompaction::Goal::smallest_files));
   full_compaction_ = std::move(compaction);
   return {};
 }
 
 std::optional<StoreResult<void>> StateDatabase::full_compaction_result() const {
   return full_compaction_ ? full_compaction_->result() : std::optional(StoreResult<void>());
+}
+
+// A failure leaves the rows to the usual compactions.
+void StateDatabase::reclaim_space() {
+  if (!full_compaction_result() || (reclamation_ && !reclamation_->result()) ||
+      !dead_bytes_->take_compaction_request(*database_)) {
+    return;
+  }
+  reclamation_ = FullCompaction::begin(*database_, *room_, FullCompaction::Goal::no_deleted_rows)
+                     .value_or(nullptr);
 }
 
 // ---------------------------------------------------------------- replacing the state

@@ -19,6 +19,7 @@
 #include "storage/rocksdb/background_errors.h"
 #include "storage/rocksdb/compaction_room.h"
 #include "storage/rocksdb/compaction_trigger.h"
+#include "storage/rocksdb/dead_bytes.h"
 #include "storage/rocksdb/free_space.h"
 #include "storage/rocksdb/full_compaction.h"
 #include "storage/rocksdb/state_reader.h"
@@ -51,8 +52,6 @@ class StateDatabase : public StateReader {
 
   [[nodiscard]] std::uint64_t position() const { return position_; }  // W
   [[nodiscard]] StoreResult<std::optional<std::string>> get(std::string_view key) const;
-  // `memory`: a row that is not in the cache is the error `would_block`.
-  enum class Reach : std::uint8_t { disk, memory };
   // Does not wait for the syncs of an ingestion.
   [[nodiscard]] std::unique_ptr<Snapshot> snapshot(Reach reach) const;
   [[nodiscard]] std::unique_ptr<Snapshot> latest_rows() const;
@@ -72,6 +71,7 @@ class StateDatabase : public StateReader {
   // -- a full compaction, on the thread that calls `get` --
   [[nodiscard]] StoreResult<void> begin_full_compaction();
   [[nodiscard]] std::optional<StoreResult<void>> full_compaction_result() const;
+  void reclaim_space();
 
   // -- replacing the state --
   // Opens or creates a state in `folder`, which also holds its checkpoint files. The new object
@@ -99,7 +99,7 @@ class StateDatabase : public StateReader {
   [[nodiscard]] std::optional<std::uint64_t> position_of(const rocksdb::Snapshot& snapshot) const;
   // Makes all rows of the file and the position visible and durable together, or none of them.
   [[nodiscard]] StoreResult<void> ingest(const std::vector<std::string>& files,
-                                         std::uint64_t position, std::uint64_t deletes);
+                                         std::uint64_t position, const RowChanges& changes);
   [[nodiscard]] rocksdb::Status add_files(const std::vector<std::string>& files,
                                           std::uint64_t position);
 
@@ -110,8 +110,10 @@ class StateDatabase : public StateReader {
   std::shared_ptr<BackgroundErrors> errors_;
   std::shared_ptr<CompactionRoom> room_;
   CompactionTrigger trigger_{*room_, options_.file_bytes, options_.block_cache->GetCapacity()};
+  std::shared_ptr<DeadBytes> dead_bytes_ = std::make_shared<DeadBytes>(options_.block_cache);
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<FullCompaction> full_compaction_;  // the latest one
+  std::unique_ptr<FullCompaction> reclamation_;      // the latest of `reclaim_space`
   // Makes taking a snapshot and reading its log position atomic. An ingestion holds the mutex only
   // at its start and at its end.
   mutable std::mutex snapshot_mutex_;

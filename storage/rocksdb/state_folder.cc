@@ -15,7 +15,7 @@
 #include "storage/disk/small_file.h"
 #include "storage/expanded_snapshot.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/footer_check.h"
+#include "storage/rocksdb/files/footer_check.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/rocksdb/state_snapshot.h"
 #include "storage/rocksdb/versions.h"
@@ -55,7 +55,7 @@ class StateFolder final : public Snapshot, private StateReader {
     database_ = std::unique_ptr<rocksdb::DB>(std::exchange(database, nullptr));
     const auto position = TRY(stored_position(nullptr));
     rows_.emplace(static_cast<const StateReader&>(*this), nullptr, position.value_or(0),
-                  rocksdb::kReadAllTier);
+                  Reach::disk);
     return {};
   }
 

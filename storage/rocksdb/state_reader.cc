@@ -8,7 +8,7 @@
 #include "crdt/varint.h"
 #include "storage/key_row.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/footer_check.h"
+#include "storage/rocksdb/files/footer_check.h"
 #include "storage/rocksdb/object_prefix.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_snapshot.h"
@@ -62,16 +62,11 @@ StoreResult<std::optional<std::uint64_t>> StateReader::stored_position(
 
 StoreResult<std::optional<std::string>> StateReader::read_row(
     std::string_view key, const rocksdb::ReadOptions& read) const {
+  count_search();
   std::string value;
   const auto status = database_->Get(read, slice(key), &value);
   if (status.IsNotFound()) {
     return std::nullopt;
-  }
-  // If a file is not open yet, RocksDB 7.8 returns OK and an empty value [fixed in 9.1]. No row
-  // that is read by its key is empty, so an empty value means that the file was not read.
-  const bool unopened = status.ok() && value.empty() && read.read_tier == rocksdb::kBlockCacheTier;
-  if (unopened) {
-    return std::unexpected(StoreError::not_cached(key));
   }
   if (!status.ok()) {  // never returns "not found" here: a corrupt file would look like a missing
                        // row (bad-inputs.md 133)

@@ -21,12 +21,20 @@ namespace starling {
 inline constexpr std::string_view position_key{"\xFF\xFF\x00W", 4};
 inline constexpr std::uint8_t position_row_version = 0;
 
+// `memory`: a row that is neither in the block cache nor in the page cache is the error
+// `would_block`.
+enum class Reach : std::uint8_t { disk, memory };
+
 // The options that every database with a state needs, whether it is written or only read.
 [[nodiscard]] rocksdb::Options state_options(std::shared_ptr<rocksdb::Cache> block_cache);
 
 // The part that the state of a node and a folder with its files have in common.
 // Runs on: any thread.
 class StateReader {
+ public:
+  // The lookups of a row and the seeks of an iterator so far, including those that did not wait.
+  [[nodiscard]] std::uint64_t searches() const { return searches_; }
+
  protected:
   friend class StateRows;
   friend class StateSnapshot;
@@ -43,11 +51,13 @@ class StateReader {
   [[nodiscard]] StoreError read_error(const rocksdb::Status& status, std::string_view what,
                                       std::string_view row) const;
   [[nodiscard]] std::string doing(std::string_view what) const;
+  void count_search() const { searches_.fetch_add(1, std::memory_order_relaxed); }
 
   std::string where_;
   std::shared_ptr<DamageNotes> damage_;
   std::unique_ptr<rocksdb::DB> database_;
   mutable std::atomic<std::uint64_t> readers_ = 0;  // snapshots and iterators
+  mutable std::atomic<std::uint64_t> searches_ = 0;
 };
 
 }  // namespace starling

@@ -1,8 +1,8 @@
 #include "storage/rocksdb/state_snapshot.h"
 
 #include "storage/key_row.h"
+#include "storage/rocksdb/files/table_reads.h"
 #include "storage/rocksdb/slice.h"
-#include "storage/rocksdb/state_reader.h"
 
 namespace starling {
 
@@ -17,10 +17,13 @@ rocksdb::ReadOptions read_options() {
 // ---------------------------------------------------------------- snapshot
 
 StateSnapshot::StateSnapshot(const StateReader& state, const rocksdb::Snapshot* snapshot,
-                             std::uint64_t position, rocksdb::ReadTier reach)
-    : state_(state), counted_(state.readers_), read_(read_options()), position_(position) {
+                             std::uint64_t position, Reach reach)
+    : state_(state),
+      counted_(state.readers_),
+      read_(read_options()),
+      position_(position),
+      reach_(reach) {
   read_.snapshot = snapshot;
-  read_.read_tier = reach;
 }
 
 StateSnapshot::~StateSnapshot() {
@@ -30,11 +33,12 @@ StateSnapshot::~StateSnapshot() {
 }
 
 StoreResult<std::optional<std::string>> StateSnapshot::get(std::string_view key) const {
+  const NoWaitScope scope(reach_ == Reach::memory);
   return state_.read_row(key, read_);
 }
 
 std::unique_ptr<RowIterator> StateSnapshot::scan(std::string_view from, std::string_view to) const {
-  return std::make_unique<StateRows>(state_, read_, from, to);
+  return std::make_unique<StateRows>(state_, read_, reach_, from, to);
 }
 
 StoreResult<std::vector<std::string>> StateSnapshot::last_keys(std::string_view from,
@@ -46,6 +50,8 @@ StoreResult<std::vector<std::string>> StateSnapshot::last_keys(std::string_view 
   const rocksdb::Slice end = slice(to);
   read.iterate_lower_bound = &begin;
   read.iterate_upper_bound = &end;
+  const NoWaitScope scope(reach_ == Reach::memory);
+  state_.count_search();
   const std::unique_ptr<rocksdb::Iterator> row(state_.database_->NewIterator(read));
   std::vector<std::string> keys;
   for (row->SeekToLast(); row->Valid() && keys.size() < count; row->Prev()) {
@@ -60,9 +66,14 @@ StoreResult<std::vector<std::string>> StateSnapshot::last_keys(std::string_view 
 
 // ---------------------------------------------------------------- rows
 
-StateRows::StateRows(const StateReader& state, rocksdb::ReadOptions read, std::string_view from,
-                     std::string_view to)
-    : state_(state), counted_(state.readers_), from_(from), to_(to), upper_bound_(to_) {
+StateRows::StateRows(const StateReader& state, rocksdb::ReadOptions read, Reach reach,
+                     std::string_view from, std::string_view to)
+    : state_(state),
+      counted_(state.readers_),
+      reach_(reach),
+      from_(from),
+      to_(to),
+      upper_bound_(to_) {
   if (within_one_object(from, to)) {
     read.prefix_same_as_start = true;  // does not open files without the object
   } else {
@@ -72,6 +83,8 @@ StateRows::StateRows(const StateReader& state, rocksdb::ReadOptions read, std::s
   if (!to_.empty()) {
     read.iterate_upper_bound = &upper_bound_;
   }
+  const NoWaitScope scope(reach_ == Reach::memory);
+  state_.count_search();
   it_.reset(state.database_->NewIterator(read));
   it_->Seek(slice(from));
   skip_own_rows();
@@ -81,12 +94,15 @@ std::string_view StateRows::key() const { return view(it_->key()); }
 std::string_view StateRows::value() const { return view(it_->value()); }
 
 void StateRows::next() {
+  const NoWaitScope scope(reach_ == Reach::memory);
   it_->Next();
   skip_own_rows();
 }
 
 void StateRows::seek(std::string_view key) {
   if (it_->Valid() && this->key() < key) {
+    const NoWaitScope scope(reach_ == Reach::memory);
+    state_.count_search();
     it_->Seek(slice(key));
     skip_own_rows();
   }

@@ -13,11 +13,10 @@
 #include <rocksdb/db.h>
 #include <rocksdb/options.h>
 
+#include "storage/rocksdb/state_reader.h"
 #include "storage/store.h"
 
 namespace starling {
-
-class StateReader;
 
 // The options with which every read begins.
 [[nodiscard]] rocksdb::ReadOptions read_options();
@@ -38,7 +37,7 @@ class StateSnapshot final : public Snapshot {
  public:
   // With a null `snapshot`, each read gets the latest rows.
   StateSnapshot(const StateReader& state, const rocksdb::Snapshot* snapshot, std::uint64_t position,
-                rocksdb::ReadTier reach);
+                Reach reach);
   ~StateSnapshot() override;
 
   std::uint64_t position() const override { return position_; }
@@ -53,13 +52,14 @@ class StateSnapshot final : public Snapshot {
   ReaderCount counted_;
   rocksdb::ReadOptions read_;  // with RocksDB's snapshot
   std::uint64_t position_;
+  Reach reach_;
 };
 
 // Iterates over a range of rows. The store's own rows are left out, so that both kinds of store
 // give the same rows.
 class StateRows final : public RowIterator {
  public:
-  StateRows(const StateReader& state, rocksdb::ReadOptions read, std::string_view from,
+  StateRows(const StateReader& state, rocksdb::ReadOptions read, Reach reach, std::string_view from,
             std::string_view to);
 
   bool valid() const override { return it_->Valid(); }
@@ -74,6 +74,7 @@ class StateRows final : public RowIterator {
 
   const StateReader& state_;
   ReaderCount counted_;
+  Reach reach_;
   std::string from_;
   std::string to_;
   rocksdb::Slice upper_bound_;  // into to_; the iterator points at it

@@ -1,4 +1,4 @@
-#include "storage/rocksdb/footer_check.h"
+#include "storage/rocksdb/files/footer_check.h"
 
 #include <array>
 #include <bit>

@@ -1,4 +1,4 @@
-#include "storage/rocksdb/manifest_guard.h"
+#include "storage/rocksdb/files/manifest_guard.h"
 
 #include <filesystem>
 #include <string>

@@ -1,0 +1,64 @@
+// Follows the bytes that deleted rows take on the disk, and deleted tables in the block cache.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <random>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include <rocksdb/db.h>
+#include <rocksdb/listener.h>
+
+#include "storage/rocksdb/versions.h"
+
+namespace starling {
+
+// The rows that one checkpoint writes and deletes. A tombstone does not tell the size of its row,
+// so this class keeps a random sample of the deleted keys (Vitter 1985, algorithm R).
+// Runs on: checkpoint thread.
+class RowChanges {
+ public:
+  void note_put(std::size_t bytes) { put_bytes_ += bytes; }
+  void note_delete(std::string_view key);
+
+  [[nodiscard]] std::uint64_t deletes() const { return deletes_; }
+  [[nodiscard]] std::uint64_t put_bytes() const { return put_bytes_; }
+  // An estimate, for which it reads the rows of the sample. Call this before the ingestion.
+  [[nodiscard]] std::uint64_t deleted_bytes(rocksdb::DB& database) const;
+
+ private:
+  std::uint64_t put_bytes_ = 0;
+  std::uint64_t deletes_ = 0;
+  std::vector<std::string> sample_;
+  std::minstd_rand random_;
+};
+
+// RocksDB starts compactions by the number and size of files, so the few tombstones of large values
+// start none. It also leaves the blocks of deleted tables in the cache until that is full.
+// For one database. May be called from any thread.
+class DeadBytes final : public rocksdb::EventListener {
+ public:
+  explicit DeadBytes(std::shared_ptr<rocksdb::Cache> cache) : cache_(std::move(cache)) {}
+
+  // By how many bytes the checkpoint will shrink the data; negative if it grows. Call this before
+  // the ingestion, and `add` after it.
+  [[nodiscard]] static std::int64_t shrinkage(rocksdb::DB& database, const RowChanges& changes);
+  void add(std::int64_t bytes);
+  // True if a compaction would free a large part of the state. The count then begins again.
+  [[nodiscard]] bool take_compaction_request(rocksdb::DB& database);
+
+  void OnCompactionCompleted(rocksdb::DB* database,
+                             const rocksdb::CompactionJobInfo& info) override;
+
+ private:
+  const std::shared_ptr<rocksdb::Cache> cache_;
+  std::mutex mutex_;                  // for the members below
+  std::uint64_t row_bytes_ = 0;       // that a compaction would free
+  std::uint64_t replaced_bytes_ = 0;  // of tables, since the cache was cleared
+};
+
+}  // namespace starling
