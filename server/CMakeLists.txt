@@ -80,6 +80,7 @@ starling_library(starling_replica
     replica/memtable/indexes/pending_indexes.cc
     replica/memtable/indexes/position_index.cc
     replica/memtable/indexes/position_indexes.cc
+    replica/memtable/stored/probation.cc
     replica/memtable/stored/row_lookups.cc
     replica/memtable/stored/row_merge.cc
     replica/memtable/indexes/score_index.cc

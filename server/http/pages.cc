@@ -371,8 +371,11 @@ void write_shell_metrics(MetricsText& text, const ShellCounters& c) {
   text.gauge("starling_peer_buffered_bytes", "Bytes to members not sent yet.")
       .sample(c.peer_buffered_bytes);
   text.counter("starling_disk_fetches_total",
-               "Times that a command of a Redis client waited for the disk while others ran.")
+               "Times that a request waited for the disk while others ran.")
       .sample(c.disk_fetches);
+  text.counter("starling_state_searches_total",
+               "Lookups and seeks in the state database, by commands and background work.")
+      .sample(c.state_searches);
   text.counter("starling_ticks_total",
                "Iterations of the event loop in which commands ran or messages came.")
       .sample(c.ticks);

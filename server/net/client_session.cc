@@ -81,7 +81,7 @@ void ClientSession::decode() {
 void ClientSession::decode_all() {
   while (state_ == State::greeting || state_ == State::open) {
     if (in_flight() >= listener_.limits_.in_flight || listener_.core_.tick_is_full() ||
-        has_much_unread()) {
+        has_much_unread() || awaits_disk()) {
       throttled_ = true;
       connection_->pause_reading();
       listener_.flush_after_tick(*this);
@@ -424,7 +424,7 @@ void ClientSession::resume_tunnel() {
 void ClientSession::go_on() {
   if (has_much_unread()) {
     connection_->call_when_sent();
-  } else if (throttled_ && in_flight() <= listener_.limits_.in_flight / 2) {
+  } else if (throttled_ && in_flight() <= listener_.limits_.in_flight / 2 && !awaits_disk()) {
     throttled_ = false;
     decode();
     if (!throttled_ && (state_ == State::greeting || state_ == State::open)) {
@@ -433,6 +433,11 @@ void ClientSession::go_on() {
   }
   leave_when_answered();
   listener_.account(*this);
+}
+
+// Later requests must not overtake one that waits for the disk.
+bool ClientSession::awaits_disk() const {
+  return in_flight() > 0 && listener_.core_.is_fetching(request_id(serial_, last_request_));
 }
 
 bool ClientSession::has_much_unread() const {

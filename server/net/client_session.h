@@ -66,6 +66,7 @@ class ClientSession final : public ConnectionHandler {
   void go_on();
   void resume_tunnel();
   [[nodiscard]] bool has_much_unread() const;
+  [[nodiscard]] bool awaits_disk() const;
   [[nodiscard]] bool reads_nothing(std::uint64_t now_us);
   void on_message(wire::ClientMessage message, std::size_t bytes);
   void on_hello(const wire::ClientHello& hello);
@@ -93,7 +94,7 @@ class ClientSession final : public ConnectionHandler {
   std::shared_ptr<const resp::User> user_;  // null if the listener has no users
   bool has_all_rights_ = true;
   bool is_provisional_ = false;  // see Users::is_provisional
-  bool throttled_ = false;       // too many requests or unread replies, or the tick is full
+  bool throttled_ = false;       // by its requests, its unread replies, the disk or a full tick
   bool has_refused_ = false;     // requests that came too late; their errors are not flushed yet
   bool lingers_ = false;         // included in the listener's lingering_
   bool begins_as_tls_ = false;

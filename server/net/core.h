@@ -19,6 +19,8 @@ class Core {
 
   virtual void step(replica::Input input, std::size_t bytes) = 0;
   [[nodiscard]] virtual bool tick_is_full() const = 0;
+  // See Replica::is_fetching.
+  [[nodiscard]] virtual bool is_fetching(replica::RequestId id) const = 0;
   [[nodiscard]] virtual std::uint64_t now_us() const = 0;  // monotonic
   [[nodiscard]] virtual wire::ServerHello server_hello() const = 0;
 };

@@ -50,6 +50,7 @@ class Listeners final : public net::Core {
     driver_.step(std::move(input), bytes);
   }
   bool tick_is_full() const override { return driver_.tick_is_full(); }
+  bool is_fetching(replica::RequestId id) const override { return node_.core->is_fetching(id); }
   std::uint64_t now_us() const override { return node_.events.loop.now().monotonic_us; }
   wire::ServerHello server_hello() const override;
 

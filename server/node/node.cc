@@ -49,6 +49,10 @@ class Node::Impl final : public Outputs {
   void send(replica::Send send) override { listeners_.peers().send(send); }
   void dial(replica::Dial dial) override { listeners_.dial(dial); }
   void close(replica::Close close) override { listeners_.peers().close(close); }
+  void fetch(replica::RowFetch fetch) override {
+    backend_.fetch(std::move(fetch.rows),
+                   [this, id = fetch.id] { driver_.step(replica::RowsFetched{id}); });
+  }
   void trace(std::vector<replica::TracedStep> steps) override {
     if (traces_) {
       traces_->tracer().add(std::move(steps));
@@ -175,6 +179,7 @@ void Node::Impl::publish_status() {
   status->reports = node_.core->shards().guests().reports();
   status->measured = meters_.read(status->view);
   status->counters = node_.counters;
+  status->counters.state_searches = node_.store->searches();
   status->counters.resp_clients_waiting = listeners_.redis().waiting();
   if (traces_) {
     status->counters.trace_spans_sent = traces_->exporter().sent();

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "crdt/mutants.h"
 
@@ -49,6 +51,30 @@ bool is_restore(const wire::Request& request) {
          std::ranges::all_of(request.commands, [](const wire::Command& command) {
            return command.code == restore || command.code == del;
          });
+}
+
+bool can_stop_at_disk(const wire::Command& command) {
+  return command.code < wire::CommandCode::scan && command.code != wire::CommandCode::restore;
+}
+
+// The row that a request has missed, and those of its other keys. Most Redis commands have their
+// key in the second word.
+std::vector<std::string> rows_to_fetch(const Loader& loader, const wire::Request& request,
+                                       std::string missing) {
+  constexpr std::size_t max_rows = 1024;
+  std::set<std::string> rows{std::move(missing)};
+  for (const wire::Command& command : request.commands) {
+    const bool is_redis =
+        command.code == wire::CommandCode::redis || command.code == wire::CommandCode::redis_read;
+    const std::string& key = is_redis && command.args.size() > 1 ? command.args[1] : command.key;
+    if (key.size() > max_key_size || rows.size() == max_rows) {
+      continue;
+    }
+    if (auto row = loader.missing_rows({command.db, key})) {
+      rows.insert(std::move(*row));
+    }
+  }
+  return {rows.begin(), rows.end()};
 }
 
 Replica::Outcome objection_of(const KeyGuard& guard) {
@@ -175,7 +201,7 @@ bool CommandRunner::is_retry(const wire::Request& request, Now now) {
          group_.outcome_of(*request.op_id, group_.stamp_ms(now)).value_or(std::nullopt).has_value();
 }
 
-Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, Now now) {
+Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, bool may_fetch, Now now) {
   const wire::Request& asked = request.request;
   const auto refuse = [&](wire::Error error) {
     pending_.refuse(request, std::move(error));
@@ -209,10 +235,19 @@ Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, Now now
   if (guard && is_restore(asked)) {
     guard->allow_both_kinds();
   }
+  std::string missing_row;
+  const bool stops_at_disk = may_fetch && std::ranges::all_of(asked.commands, can_stop_at_disk);
   auto executed = group_.execute(asked, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now),
-                                 request.trace, guard ? &*guard : nullptr);
+                                 request.trace, guard ? &*guard : nullptr,
+                                 stops_at_disk ? &missing_row : nullptr);
   if (guard && guard->has_objected()) {
     return guard->error() ? refuse(*guard->error()) : Replica::ExecStatus::elsewhere;
+  }
+  if (!missing_row.empty()) {
+    pending_.fetch(
+        {request.id, rows_to_fetch(group_.memtable().loader(), asked, std::move(missing_row))});
+    pending_.want_tick();
+    return Replica::ExecStatus::would_block;
   }
   if (!executed) {
     return refuse(std::move(executed.error()));

@@ -44,8 +44,8 @@ class CommandRunner {
                                                    Yielder& turns);
   // Runs a request of the native protocol. `done`: it is answered. `wait`: a long command has
   // locked one of its keys, memory is full, or its slots are being handed over. `elsewhere`: it has
-  // strong keys.
-  [[nodiscard]] Replica::ExecStatus execute(const ClientRequest& request, Now now);
+  // strong keys. `would_block`, only with `may_fetch`: a RowFetch for it is pending.
+  [[nodiscard]] Replica::ExecStatus execute(const ClientRequest& request, bool may_fetch, Now now);
   // The same at the leader. nullopt: it has to wait.
   [[nodiscard]] std::optional<strong::Answer> execute_in_batch(const wire::Request& request,
                                                                Now now);

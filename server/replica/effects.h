@@ -30,12 +30,15 @@ struct ClientGone {  // clients no longer wait for these replies
 struct LogSynced {  // the log is durable up to this position
   std::uint64_t position = 0;
 };
+struct RowsFetched {  // a RowFetch has ended, even if a read has failed
+  RequestId id = 0;
+};
 struct TimerFired {};
 struct StopRequested {};  // refuse new work, say goodbye to peers
 
 using Input = std::variant<ClientRequest, ClientGone, PeerConnected, DialFailed, PeerClosed,
                            PeerReceived, PeerHeard, LogSynced, CheckpointAdvanced, CheckpointDone,
-                           SnapshotJobDone, StateJobDone, TimerFired, StopRequested>;
+                           SnapshotJobDone, StateJobDone, RowsFetched, TimerFired, StopRequested>;
 
 // ---------------------------------------------------------------- effects
 
@@ -50,6 +53,11 @@ struct FactWrite {
 struct Reply {
   RequestId id = 0;
   wire::Response response;
+};
+// A request waits until these rows are in the cache (decision 0037).
+struct RowFetch {
+  RequestId id = 0;
+  std::vector<std::string> rows;  // prefixes of row keys
 };
 // A part of the way of a traced write, which has ended now.
 struct TracedStep {
@@ -80,6 +88,7 @@ struct Effects : PeerEffects {
   bool sync_first = false;  // sync the log before anything leaves the node
   bool sync_soon = false;   // begin a sync in the background, whatever --sync says
   std::vector<Reply> replies;
+  std::vector<RowFetch> fetches;              // read them off the main thread, then RowsFetched
   std::unique_ptr<CheckpointJob> checkpoint;  // run it on a checkpoint thread, then CheckpointDone
   bool checkpoint_is_urgent = false;  // writes would have to wait for a slow one (decision 0010)
   std::vector<std::unique_ptr<SnapshotJob>>

@@ -32,6 +32,7 @@ void PendingEffects::move_to(Effects& effects) {
   effects.sync_first = std::exchange(sync_first_, false) || effects.sync_first;
   effects.replies = std::exchange(replies_, {});
   reply_bytes_ = 0;
+  effects.fetches = std::exchange(fetches_, {});
   effects.events.insert(effects.events.begin(), std::make_move_iterator(events_.begin()),
                         std::make_move_iterator(events_.end()));
   events_.clear();

@@ -27,6 +27,7 @@ class PendingEffects {
              bool repeated = false);
   void reply(const ClientRequest& request, wire::Result result);
   void refuse(const ClientRequest& request, wire::Error error);
+  void fetch(RowFetch fetch) { fetches_.push_back(std::move(fetch)); }
   void report(Severity severity, std::string text) {
     events_.push_back({severity, std::move(text)});
   }
@@ -54,6 +55,7 @@ class PendingEffects {
   const Group& group_;
   std::vector<Reply> replies_;
   std::size_t reply_bytes_ = 0;
+  std::vector<RowFetch> fetches_;
   std::vector<Event> events_;
   bool sync_first_ = false;
   bool wants_tick_ = true;

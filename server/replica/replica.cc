@@ -413,6 +413,8 @@ Replica::Outcome Replica::run(const CommandFn& work, const ExecOptions& demand, 
 std::optional<std::string> Replica::missing_rows(const ObjectKey& key) const {
   return impl_->group().memtable().loader().missing_rows(key);
 }
+bool Replica::is_fetching(RequestId id) const { return impl_->is_fetching(id); }
+
 void Replica::prefetch(std::uint8_t db, std::span<const PrefetchHint> asked) const {
   SmallVector<MemTable::PrefetchHint, 32> places;
   for (const auto& [key, element] : asked) {

@@ -228,6 +228,8 @@ class Replica {
   [[nodiscard]] KeyUses* key_uses() { return key_uses_.is_on() ? &key_uses_ : nullptr; }
   // See MemTable::missing_rows.
   [[nodiscard]] std::optional<std::string> missing_rows(const ObjectKey& key) const;
+  // True if this native request waits for a RowFetch.
+  [[nodiscard]] bool is_fetching(RequestId id) const;
   // The place of this node in an order of the live members that depends on the key. The first
   // member (0) acts on the key, for example when it expires.
   [[nodiscard]] std::uint64_t rank(const ObjectKey& key) const;

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -85,6 +86,7 @@ class Replica::Impl {
     return runner_.run_cooperatively(work, demand, now, turns);
   }
   [[nodiscard]] bool wants_no_turns() const { return transfer_.installs(); }
+  [[nodiscard]] bool is_fetching(RequestId id) const { return cold_requests_.contains(id); }
   [[nodiscard]] Group& group() { return *group_; }
   [[nodiscard]] Channels& channels() { return replicator_.channels(); }
   [[nodiscard]] StrongKeys& strong() { return strong_; }
@@ -166,11 +168,17 @@ class Replica::Impl {
   void on(const CheckpointDone& done, Now now);
   void on(SnapshotJobDone done, Now now) { snapshot_queue_.done(std::move(done), now); }
   void on(StateJobDone done, Now now) { transfer_.job_done(std::move(done), now); }
+  void on(RowsFetched fetched, Now now);
   void on(TimerFired, Now) {}
   void on(StopRequested, Now now);
 
   // -- requests of the native protocol --
-  void serve(ClientRequest request, Now now);
+  void serve(ClientRequest request, Now now, unsigned fetches = 0);
+  struct ColdRequest {
+    ClientRequest request;
+    unsigned fetches = 0;  // including the one that it waits for
+  };
+  std::optional<ColdRequest> take_cold_request(RequestId id);
   void wait(ClientRequest request, std::uint64_t until_us);
   void retry_waiting(Now now);
   bool serve_special(const ClientRequest& request, Now now);
@@ -232,6 +240,8 @@ class Replica::Impl {
   KeyEvictor evictor_;
   CommandRunner runner_;
   WaitingRequests waiting_;
+  std::map<RequestId, ColdRequest> cold_requests_;
+  std::size_t cold_request_bytes_ = 0;
   LockWait requests_wait_;
   Expiry expiry_;
   LockWait expiry_wait_;

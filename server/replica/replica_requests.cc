@@ -11,6 +11,9 @@ namespace {
 
 constexpr std::uint64_t wait_timeout_us =
     10'000'000;  // of a request that waits for memory or a key
+// Beyond these limits a request reads the disk on the main thread.
+constexpr unsigned max_fetches = 8;
+constexpr std::size_t max_cold_request_bytes = 16u << 20;
 
 bool may_reach_internal_key(const wire::Command& command) {
   using enum wire::CommandCode;
@@ -48,9 +51,27 @@ void Replica::Impl::on(ClientGone gone, Now) {
   const std::set<RequestId> ids(gone.ids.begin(), gone.ids.end());
   digests_.forget(ids);
   waiting_.forget(ids);
+  for (const RequestId id : ids) {
+    take_cold_request(id);
+  }
 }
 
-void Replica::Impl::serve(ClientRequest request, Now now) {
+void Replica::Impl::on(RowsFetched fetched, Now now) {
+  if (auto cold = take_cold_request(fetched.id)) {
+    serve(std::move(cold->request), now, cold->fetches);
+  }
+}
+
+std::optional<Replica::Impl::ColdRequest> Replica::Impl::take_cold_request(RequestId id) {
+  auto found = cold_requests_.extract(id);
+  if (!found) {
+    return std::nullopt;
+  }
+  cold_request_bytes_ -= bytes_waiting(found.mapped().request);
+  return std::move(found.mapped());
+}
+
+void Replica::Impl::serve(ClientRequest request, Now now, unsigned fetches) {
   if (request.request.commands.empty()) {
     pending_.refuse(request, {wire::ErrorCode::bad_request, "the request holds no command"});
     return;
@@ -63,9 +84,14 @@ void Replica::Impl::serve(ClientRequest request, Now now) {
          "belong to the cluster, and Redis commands cannot run there; use another database"});
     return;
   }
+  const bool may_fetch = fetches < max_fetches && cold_request_bytes_ < max_cold_request_bytes;
   const ExecStatus status =
-      serve_special(request, now) ? ExecStatus::done : runner_.execute(request, now);
-  if (status == ExecStatus::wait) {
+      serve_special(request, now) ? ExecStatus::done : runner_.execute(request, may_fetch, now);
+  if (status == ExecStatus::would_block) {
+    const RequestId id = request.id;
+    cold_request_bytes_ += bytes_waiting(request);
+    cold_requests_.emplace(id, ColdRequest{std::move(request), fetches + 1});
+  } else if (status == ExecStatus::wait) {
     wait(std::move(request), now.monotonic_us + wait_timeout_us);
   } else if (status == ExecStatus::elsewhere) {
     const auto run_here = [this](ClientRequest again, Now then) {

@@ -9,9 +9,7 @@
 #include "crdt/mutants.h"
 
 namespace starling::replica {
-namespace {
 
-// The approximate memory of a waiting request.
 std::size_t bytes_waiting(const ClientRequest& waiting) {
   std::size_t bytes = sizeof(WaitingRequests::Waiting) + waiting.trace.size() +
                       std::as_bytes(waiting.request.token.components()).size();
@@ -23,8 +21,6 @@ std::size_t bytes_waiting(const ClientRequest& waiting) {
   }
   return bytes;
 }
-
-}  // namespace
 
 bool WaitingRequests::add(ClientRequest& request, std::uint64_t until_us) {
   const std::size_t bytes = bytes_waiting(request);

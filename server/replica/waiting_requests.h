@@ -12,6 +12,9 @@
 
 namespace starling::replica {
 
+// The approximate memory of a waiting request.
+[[nodiscard]] std::size_t bytes_waiting(const ClientRequest& waiting);
+
 // A queue in order of arrival, bounded in number and in bytes. A request that finds no room is
 // refused, and its client may try again later. So requests that wait for memory cannot use up the
 // memory (R5.2). A request that is larger than the bound may wait alone.

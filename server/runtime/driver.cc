@@ -97,6 +97,9 @@ void Driver::perform(replica::Effects effects) {
     parts_.outputs.trace(std::move(effects.traced));
   }
   parts_.outputs.flush();
+  for (replica::RowFetch& fetch : effects.fetches) {
+    parts_.outputs.fetch(std::move(fetch));
+  }
   if (effects.checkpoint) {
     start_checkpoint(std::move(effects.checkpoint), effects.checkpoint_is_urgent
                                                         ? parts_.background.urgent

@@ -30,6 +30,7 @@ class Outputs {
   virtual void send(replica::Send send) = 0;
   virtual void dial(replica::Dial dial) = 0;
   virtual void close(replica::Close close) = 0;
+  virtual void fetch(replica::RowFetch fetch) = 0;
   // NOLINTNEXTLINE(performance-unnecessary-value-param): a node moves them on
   virtual void trace(std::vector<replica::TracedStep> /*steps*/) {}
   // Ends the effects of a tick: write to each socket once, now.

@@ -41,7 +41,8 @@ struct ShellCounters {
   std::uint64_t peer_bytes_received = 0;
   std::uint64_t peer_bytes_sent = 0;
   std::uint64_t peer_buffered_bytes = 0;  // now, to be sent
-  std::uint64_t disk_fetches = 0;         // Redis commands that waited for a background disk read
+  std::uint64_t disk_fetches = 0;         // requests that waited for a background disk read
+  std::uint64_t state_searches = 0;
   std::uint64_t ticks = 0;
   std::uint64_t tick_us = 0;
   std::uint64_t log_records = 0;

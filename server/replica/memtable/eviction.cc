@@ -67,6 +67,33 @@ void Eviction::evict_unless_loaded(const ObjectKey& object) {
   }
 }
 
+// While memory has room, an object costs no other its place, and needs no probation.
+void Eviction::note_cold_read(const ObjectEntry& entry) {
+  if (table_.bytes() < bound_ - bound_ / 8 || entry.marks != 0 || is_large(entry.cells)) {
+    return;
+  }
+  const ObjectTable& objects = table_.objects();
+  probation_.note_read(objects.hash_of(entry.object()),
+                       ObjectTable::bytes_of(entry) + entry.cells.bytes(), objects.size());
+  while (probation_.take_above(bound_ / 4)) {  // deletes may make room, so that nothing is evicted
+  }
+}
+
+// An object that was written meanwhile stays. Returns false if few objects are on probation.
+bool Eviction::evict_from_probation() {
+  const auto key_hash = probation_.take_above(bound_ / 32);
+  ObjectEntry* const entry = key_hash ? table_.objects().at(*key_hash) : nullptr;
+  if (entry != nullptr && entry->marks == 0 && !is_large(entry->cells)) {
+    table_.generations().drop(*entry);
+  }
+  return key_hash.has_value();
+}
+
+bool Eviction::is_large(const Cells& cells) const {
+  return cells.has_directory() && cells.size() > 0 &&
+         (!cells.is_complete() || table_.limits().is_large(cells.size(), cells.bytes()));
+}
+
 // Frees a little more than it has to, so that most commands find room. If nearly all is dirty, the
 // search is in vain. So its length depends on the growth since the last one.
 void Eviction::evict_cells() {
@@ -89,6 +116,9 @@ void Eviction::evict_cells() {
   int rounds = 0;
   for (std::size_t empty_visits = 0;
        empty_visits < max_empty_visits && rounds < max_rounds && goes_on();) {
+    if (evict_from_probation()) {
+      continue;
+    }
     ObjectEntry* const entry = table_.objects().seek(hand_);
     if (entry == nullptr) {
       ++rounds;
@@ -120,9 +150,7 @@ void Eviction::move_hand(const Cells& cells, Cells::Position to) {
 // A small object comes back with one read, so it leaves as a whole.
 Eviction::Outcome Eviction::visit(ObjectEntry& entry, bool may_spare) {
   const Cells& cells = entry.cells;
-  const bool is_large =
-      cells.has_directory() && cells.size() > 0 &&
-      (!cells.is_complete() || table_.limits().is_large(cells.size(), cells.bytes()));
+  const bool is_large = this->is_large(cells);
   if (!next_cell_) {
     const bool was_used = entry.is_used;
     entry.is_used = false;

@@ -44,6 +44,7 @@ StoreResult<ObjectEntry*> MemTable::load_incomplete(const ObjectKey& object) {
       }
       return std::unexpected(std::move(loaded).error());
     }
+    eviction_.note_cold_read(entry);
   }
   entry.is_loaded = entry.is_used = true;
   return &entry;

@@ -170,7 +170,7 @@ class MemTable {
   [[nodiscard]] LazyFree& garbage() { return garbage_; }
   [[nodiscard]] std::size_t bytes() const {
     return pages_.bytes() + objects_.bytes() + checkpoints_.bytes() + filter_.bytes() +
-           indexes_.bytes() + expiry_queue_.bytes();
+           indexes_.bytes() + expiry_queue_.bytes() + eviction_.bytes();
   }
 
   // Call this after each tick: they may have a copy of a long value.

@@ -64,7 +64,7 @@ void ObjectTable::prefetch(std::uint64_t key_hash) const {
   }
 }
 
-const ObjectEntry* ObjectTable::at(std::uint64_t key_hash) const {
+ObjectEntry* ObjectTable::at(std::uint64_t key_hash) const {
   const Shard& shard = shard_of(key_hash);
   if (shard.slots.empty()) {
     return nullptr;

@@ -43,7 +43,7 @@ class ObjectTable {
   // Prefetches the memory that `find` will read.
   void prefetch(std::uint64_t key_hash) const;
   // The first object with this key hash, or null.
-  [[nodiscard]] const ObjectEntry* at(std::uint64_t key_hash) const;
+  [[nodiscard]] ObjectEntry* at(std::uint64_t key_hash) const;
   class Slot {
    public:
     Slot() = default;

@@ -132,13 +132,20 @@ std::expected<Group::Executed, wire::Error> Group::run_request(Transaction& tran
 std::expected<Group::Executed, wire::Error> Group::execute(const wire::Request& request,
                                                            std::uint64_t unix_ms,
                                                            std::int64_t expiry_ms,
-                                                           std::string_view trace,
-                                                           KeyGuard* guard) {
+                                                           std::string_view trace, KeyGuard* guard,
+                                                           std::string* missing_row) {
   state_.memtable.eviction().evict();  // only here: references must stay valid within a request
   Transaction transaction = begin_transaction(state_.self, unix_ms, expiry_ms);
   transaction.set_trace(trace);
   transaction.set_guard(guard);
+  state_.memtable.loader().set_waits_for_disk(missing_row == nullptr);
   auto executed = run_request(transaction, request, unix_ms);
+  state_.memtable.loader().set_waits_for_disk(true);
+  if (const auto& error = transaction.error();
+      missing_row != nullptr && error && !error->row.empty()) {
+    *missing_row = error->row;
+    return std::unexpected(client_error(*error));
+  }
   if (!executed || transaction.writes_nothing()) {
     return executed;
   }
@@ -274,6 +281,7 @@ std::expected<Group::Executed, wire::Error> Group::repeat(const wire::Request& r
                                                           const Transaction& transaction) {
   Executed executed;
   executed.repeated = true;
+  state_.memtable.loader().set_waits_for_disk(true);  // errors of these reads become results
   auto written = decode_results(outcome.outcome);
   const std::int64_t time_ms = mutant("retry_shows_expired") ? 0 : transaction.now_ms();
   Transaction reading(state_.memtable, state_.self, 1, 0, time_ms);

@@ -71,11 +71,10 @@ class Group final : private EntrySink {
   };
   // Runs all commands of a request. Its writes become one entry. If a command fails, nothing is
   // written. `expiry_ms` is the time by which keys expire, `trace` as in Transaction::set_trace.
-  [[nodiscard]] std::expected<Executed, wire::Error> execute(const wire::Request& request,
-                                                             std::uint64_t unix_ms,
-                                                             std::int64_t expiry_ms,
-                                                             std::string_view trace = {},
-                                                             KeyGuard* guard = nullptr);
+  // With `missing_row` the request fails where it would wait for the disk, and names the row there.
+  [[nodiscard]] std::expected<Executed, wire::Error> execute(
+      const wire::Request& request, std::uint64_t unix_ms, std::int64_t expiry_ms,
+      std::string_view trace = {}, KeyGuard* guard = nullptr, std::string* missing_row = nullptr);
   // The part of `execute` before the entry. After an error the writes must be discarded.
   [[nodiscard]] std::expected<Executed, wire::Error> run_request(Transaction& transaction,
                                                                  const wire::Request& request,

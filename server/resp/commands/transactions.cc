@@ -51,7 +51,7 @@ void watch(Call& call) {
     call.reply.error("ERR WATCH inside MULTI is not allowed");
     return;
   }
-  session.executor().run_reading([&](replica::Transaction& transaction) {
+  session.executor().run_reading(call.info, call.args, [&](replica::Transaction& transaction) {
     session.multi().watch(transaction, session.db, call.args.subspan(1));
     call.reply.ok();
   });

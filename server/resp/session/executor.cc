@@ -16,6 +16,10 @@
 namespace starling::resp {
 namespace {
 
+// How often a request may stop for the disk. After that it reads on the main thread.
+constexpr unsigned max_disk_reads = 8;
+constexpr unsigned max_disk_reads_of_script = 32;  // it shows its next key only when it runs
+
 // True for commands such as BLPOP. XREAD and XREADGROUP wait only if the client asks for it.
 bool may_wait(const CommandInfo& info, Args args) {
   if (!info.has(flag::blocking)) {
@@ -156,6 +160,7 @@ void Executor::run_on_data(const CommandInfo& command, Args args) {
   if (reads_copy) {
     options.writes = false;
     options.keys = replica::Replica::Keys::any;
+    options.stops_at_disk = false;
   }
   progress_.may_become_long = options.max_cells.has_value();
   const auto work = [&](replica::Transaction& transaction) {
@@ -184,13 +189,20 @@ void Executor::run_on_data(const CommandInfo& command, Args args) {
   }
 }
 
-void Executor::run_reading(const replica::Replica::CommandFn& work) {
-  const ExecOptions options{.keys = keys()};
+void Executor::run_reading(const CommandInfo& command, Args args,
+                           const replica::Replica::CommandFn& work) {
+  const ExecOptions options{.stops_at_disk = progress_.disk_reads == 0, .keys = keys()};
   begin_run();
-  end_run(core().run(work, options, session_.request().now()), options);
+  Outcome outcome = core().run(work, options, session_.request().now());
+  if (outcome.row.empty()) {
+    end_run(outcome, options);
+  } else {
+    roll_back();
+    block_on_data(std::move(outcome.row), command, args);
+  }
 }
 
-// A command that may wait is not stopped early: its client would enter the queue of Waiters twice.
+// A command that may wait never becomes a long command: it would leave the queue of Waiters.
 Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) {
   const Options& limits = server_.options();
   const bool may_stop = !may_wait(info, args) || runs_try();
@@ -202,9 +214,11 @@ Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) 
     options.max_cells = limits.long_flush_cells;
   }
   if (takes_keys(info)) {
-    // A script shows its next key only when it runs, so it may wait for the disk many times.
-    const unsigned max_disk_reads = info.has(flag::runs_script) ? 32 : 1;
-    options.stops_at_disk = may_stop && progress_.disk_reads < max_disk_reads;
+    const unsigned max_reads = info.has(flag::runs_script)   ? max_disk_reads_of_script
+                               : may_stop                    ? 1
+                               : session_.proxy() == nullptr ? max_disk_reads
+                                                             : 0;
+    options.stops_at_disk = progress_.disk_reads < max_reads;
     options.backfills = &backfills_;
   }
   return options;
@@ -246,15 +260,21 @@ void Executor::block_on_data(std::string row, const CommandInfo& info, Args args
     session_.block(BlockReason::backfill);
     server_.backend().want_tick(0);
   } else if (!session_.is_blocked()) {
-    session_.block(BlockReason::disk_read);
-    ++progress_.disk_reads;
-    RequestReader& input = session_.input();
-    auto [rows, bytes] =
-        rows_ahead(core(), std::move(row), session_.db, info, args, input.to_read_ahead());
-    input.mark_read_ahead(bytes);
-    server_.backend().fetch(std::move(rows),
-                            [&server = server_, id = session_.id()] { server.wake(id); });
+    block_on_disk(rows_ahead(core(), std::move(row), session_.db, info, args,
+                             session_.input().to_read_ahead()));
   }
+}
+
+void Executor::block_on_disk(RowsAhead ahead) {
+  session_.block(BlockReason::disk_read);
+  ++progress_.disk_reads;
+  session_.input().mark_read_ahead(ahead.bytes);
+  Waiters& waiters = server_.waiters();
+  std::function<void()> done = [&server = server_, id = session_.id()] { server.wake(id); };
+  if (waiters.offered() != nullptr) {
+    done = waiters.begin_disk_read(session_);
+  }
+  server_.backend().fetch(std::move(ahead.rows), std::move(done));
 }
 
 void Executor::begin_run() {
@@ -268,6 +288,7 @@ void Executor::end_run(const Outcome& outcome, const ExecOptions& options) {
   }
   server_.client_tracking().notify_changes(session_.id());
   if (outcome.ran == ExecStatus::done && !outcome.refusal) {
+    progress_.disk_reads = 0;  // a waiting client runs again for each offer
     session_.effects().commit();
     return;
   }
@@ -361,9 +382,15 @@ bool Executor::run_exec(QueuedCommands commands) {
   progress_.defers_messages = has_scripts || may_run_again;
   progress_.may_become_long = has_scripts && server_.options().start_long;
   if (!progress_.is_long && (may_run_again || !may_become_long())) {
+    options.stops_at_disk = stops_at_disk(commands);
     begin_run();
-    const Outcome outcome =
-        run_queue(commands, options, session_.request().now(), session_.reply());
+    Outcome outcome = run_queue(commands, options, session_.request().now(), session_.reply());
+    if (!outcome.row.empty() && !session_.is_blocked()) {
+      roll_back();
+      block_on_disk(rows_ahead(core(), std::move(outcome.row), session_.db, commands,
+                               session_.input().to_read_ahead()));
+      return false;
+    }
     if (outcome.ran != ExecStatus::takes_long) {
       end_run(outcome, options);
       return !session_.is_blocked() && !session_.forwarding().is_active();
@@ -375,11 +402,22 @@ bool Executor::run_exec(QueuedCommands commands) {
   return !long_ && !session_.is_blocked();
 }
 
-Executor::Outcome Executor::run_queue(QueuedCommands commands, const ExecOptions& options,
+// Commands such as DBSIZE read the disk on the main thread, also outside of MULTI.
+bool Executor::stops_at_disk(QueuedCommands commands) const {
+  return progress_.disk_reads < max_disk_reads &&
+         std::ranges::all_of(
+             commands,
+             [](const QueuedCommand& queued) {
+               return !queued.command->has(flag::on_data) || takes_keys(*queued.command);
+             });
+}
+
+Executor::Outcome Executor::run_queue(QueuedCommands commands, ExecOptions options,
                                       replica::Now now, ReplyWriter& reply) {
   if (auto failure = dry_run(commands, options, now)) {
     return std::move(*failure);
   }
+  options.stops_at_disk = options.stops_at_disk && std::ranges::all_of(commands, is_repeatable);
   const auto work = [&](replica::Transaction& transaction) {
     invoke_queue(transaction, commands, reply);
   };

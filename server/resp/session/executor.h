@@ -14,6 +14,8 @@
 
 namespace starling::resp {
 
+struct RowsAhead;
+
 // Execution is optimistic. A command first runs as if it were short and its data were in memory.
 // If that is wrong, the run is rolled back. The request then blocks and runs again, or becomes a
 // LongRequest.
@@ -30,7 +32,7 @@ class Executor {
   // request has not ended yet.
   [[nodiscard]] bool run_exec(QueuedCommands commands);
   // For a command without a transaction that has to look at keys: WATCH.
-  void run_reading(const replica::Replica::CommandFn& work);
+  void run_reading(const CommandInfo& command, Args args, const replica::Replica::CommandFn& work);
   // Replaces the reply by an error of the replica, in a form that Redis clients understand.
   void refuse(const wire::Error& error);
   // The request cannot run in this kind of session: it goes to the leader, or back to its node.
@@ -97,6 +99,7 @@ class Executor {
   [[nodiscard]] bool awaits_backfill() const;
   [[nodiscard]] bool block_on_keys(const CommandInfo& info, Args args);
   void block_on_data(std::string row, const CommandInfo& info, Args args);
+  void block_on_disk(RowsAhead ahead);
   void begin_run();
   void end_run(const Outcome& outcome, const ExecOptions& options);
   void roll_back_effects();
@@ -107,8 +110,9 @@ class Executor {
   void block_on_batch();
   [[nodiscard]] bool reserve_batch();
   // -- EXEC --
-  [[nodiscard]] Outcome run_queue(QueuedCommands commands, const ExecOptions& options,
-                                  replica::Now now, ReplyWriter& reply);
+  [[nodiscard]] bool stops_at_disk(QueuedCommands commands) const;
+  [[nodiscard]] Outcome run_queue(QueuedCommands commands, ExecOptions options, replica::Now now,
+                                  ReplyWriter& reply);
   [[nodiscard]] std::optional<Outcome> dry_run(QueuedCommands commands, const ExecOptions& options,
                                                replica::Now now);
   void invoke_queue(replica::Transaction& transaction, QueuedCommands commands, ReplyWriter& reply);

@@ -66,7 +66,9 @@ void MultiState::watch(replica::Transaction& transaction, std::uint8_t db, Args 
     const ObjectKey key{db, keys[i]};
     if (std::ranges::find(watched_, key, &WatchedKey::key) == watched_.end()) {
       const bool exists = replica::Object(transaction, key, Call::Fields::named).exists();
-      watched_.push_back({key, all_watched_keys().watch(key), exists, transaction.is_batch()});
+      if (!transaction.must_retry()) {
+        watched_.push_back({key, all_watched_keys().watch(key), exists, transaction.is_batch()});
+      }
     }
   }
 }

@@ -71,18 +71,16 @@ class Rows {
   std::unordered_set<std::string> known_;
 };
 
-}  // namespace
-
-RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::uint8_t db,
-                     const CommandInfo& info, std::span<const std::string_view> args,
-                     std::string_view behind) {
-  Rows rows(replica, std::move(missing), db);
+void add_command(Rows& rows, const CommandInfo& info, std::span<const std::string_view> args) {
   for (const std::size_t place : key_positions(info, args)) {
     rows.add_object(args[place]);
   }
   for (std::size_t i = 2; i < args.size() && !rows.full(); ++i) {
     rows.add_element(args[1], args[i]);
   }
+}
+
+RowsAhead with_later_requests(Rows& rows, std::string_view behind) {
   const std::size_t size = behind.size();
   std::size_t requests = 0;
   bool all = true;  // true if `rows` has everything that these requests are known to need
@@ -99,6 +97,25 @@ RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::
     behind = ahead.rest;
   }
   return {rows.take(), all ? size - behind.size() : 0};
+}
+
+}  // namespace
+
+RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::uint8_t db,
+                     const CommandInfo& info, std::span<const std::string_view> args,
+                     std::string_view behind) {
+  Rows rows(replica, std::move(missing), db);
+  add_command(rows, info, args);
+  return with_later_requests(rows, behind);
+}
+
+RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::uint8_t db,
+                     QueuedCommands commands, std::string_view behind) {
+  Rows rows(replica, std::move(missing), db);
+  for (std::size_t i = 0; i < commands.size() && !rows.full(); ++i) {
+    add_command(rows, *commands[i].command, views(commands[i].args));
+  }
+  return with_later_requests(rows, behind);
 }
 
 }  // namespace starling::resp

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/replica/replica.h"
+#include "server/resp/session/multi_state.h"
 #include "server/resp/table/command_table.h"
 
 namespace starling::resp {
@@ -24,5 +25,9 @@ struct RowsAhead {
 [[nodiscard]] RowsAhead rows_ahead(const replica::Replica& replica, std::string missing,
                                    std::uint8_t db, const CommandInfo& info,
                                    std::span<const std::string_view> args, std::string_view behind);
+// The same for the commands of an EXEC.
+[[nodiscard]] RowsAhead rows_ahead(const replica::Replica& replica, std::string missing,
+                                   std::uint8_t db, QueuedCommands commands,
+                                   std::string_view behind);
 
 }  // namespace starling::resp

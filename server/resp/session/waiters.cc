@@ -57,7 +57,7 @@ void Waiters::leave(const Session& session) {
     offer_again(wait);  // to the clients behind this one
     backend_.want_tick(0);
   }
-  if (wait.has_tried && !mutant("try_keeps_element")) {
+  if (wait.reads_disk || (wait.has_tried && !mutant("try_keeps_element"))) {
     offer_keys_of(wait);
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
@@ -177,6 +177,9 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
     if (group && dry_groups.contains(*group)) {
       continue;
     }
+    if (waits_.at(*next).reads_disk) {
+      return true;
+    }
     offered_ = &name;
     const BlockReason reason = waits_.at(*next).session->take_offered();
     offered_ = nullptr;
@@ -192,6 +195,8 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
           return true;
         }
         break;
+      case disk_read:
+        return true;
       case node_busy:
       case write_pause:
         hold_up(name);
@@ -204,6 +209,21 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
     }
   }
   return true;
+}
+
+std::function<void()> Waiters::begin_disk_read(const Session& session) {
+  const Ticket ticket = tickets_.at(&session);
+  waits_.at(ticket).reads_disk = true;
+  return [this, ticket] {
+    if (const auto wait = waits_.find(ticket); wait != waits_.end()) {
+      wait->second.reads_disk = false;
+      offer_keys_of(wait->second);
+      if (wait->second.end) {
+        ended_.emplace_back(ticket, *wait->second.end);
+      }
+      backend_.want_tick(0);
+    }
+  };
 }
 
 void Waiters::hold_up(const ObjectKey& name) {
@@ -276,7 +296,8 @@ void Waiters::end_waits() {
     if (wait == waits_.end()) {
       continue;
     }
-    if (wait->second.session->forwarding().is_active() && !mutant("timeout_ends_try")) {
+    if (wait->second.reads_disk ||
+        (wait->second.session->forwarding().is_active() && !mutant("timeout_ends_try"))) {
       wait->second.end = wait->second.end.value_or(how);
     } else {
       wait->second.session->end_wait(how);

@@ -68,7 +68,7 @@ class Waiters {
   [[nodiscard]] bool hold(const Session& session) const { return tickets_.contains(&session); }
   [[nodiscard]] std::size_t size() const { return waits_.size(); }
   enum class End : std::uint8_t { timeout, error, no_leader };  // the first two: CLIENT UNBLOCK
-  // False if the session does not wait. A try that is on its way ends first.
+  // False if the session does not wait. A try or a disk read that is on its way ends first.
   bool end(const Session& session, End how);
 
   // Offers elements that have come since the last call, and ends waits whose deadline has passed.
@@ -78,6 +78,10 @@ class Waiters {
   void serve_all();
   // The key that is being offered; null if the command runs for the first time.
   [[nodiscard]] const ObjectKey* offered() const { return offered_; }
+
+  // The offered client needs rows from the disk. The clients behind it and the end of its wait are
+  // held until the result is called.
+  [[nodiscard]] std::function<void()> begin_disk_read(const Session& session);
 
   // -- strong keys --
   // True if the command of this session runs on the local copy of strong keys. It must not write.
@@ -111,7 +115,8 @@ class Waiters {
     std::uint64_t since_us = 0;
     std::optional<Deferral> deferral{};
     bool has_tried = false;
-    std::optional<End> end{};  // that came during a try
+    bool reads_disk = false;
+    std::optional<End> end{};  // that came during a try or a disk read
   };
   struct Key {
     std::map<ObjectType, std::set<Ticket>> waiting;

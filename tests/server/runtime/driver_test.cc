@@ -65,6 +65,7 @@ struct Bench final : Outputs {
     driver->step(replica::ClientRequest{id, std::move(request)}, 100);
   }
 
+  void fetch(replica::RowFetch) override { FAIL("this store has all rows in memory"); }
   void finish_reads() override {
     if (const auto id = std::exchange(batched_request, std::nullopt)) {
       set(*id, "batched", "1");

@@ -191,6 +191,7 @@ class NotingCore final : public net::Core {
  public:
   void step(replica::Input input, std::size_t) override { inputs.push_back(std::move(input)); }
   bool tick_is_full() const override { return full; }
+  bool is_fetching(replica::RequestId) const override { return false; }
   std::uint64_t now_us() const override { return clock_us; }
   wire::ServerHello server_hello() const override {
     wire::ServerHello hello;

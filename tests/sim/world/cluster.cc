@@ -413,6 +413,10 @@ void Cluster::begin_jobs(Node& node, Effects& effects) {
   for (auto& job : effects.snapshot_jobs) {
     run_cut_job(node, std::move(job));
   }
+  for (const replica::RowFetch& fetch : effects.fetches) {
+    later(node, random_.below(2 * ms),
+          [this, &node, id = fetch.id] { feed(node.index, replica::RowsFetched{id}); });
+  }
   if (effects.state_job) {
     run_state_job(node, std::move(effects.state_job));
   }
