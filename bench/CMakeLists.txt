@@ -7,6 +7,7 @@ starling_executable(kvbench
     kvbench/beyond_memory.cc
     kvbench/cluster.cc
     kvbench/cold.cc
+    kvbench/cold_counts.cc
     kvbench/converge.cc
     kvbench/cores.cc
     kvbench/counts.cc

@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "bench/kvbench/application_workloads.h"
+#include "bench/kvbench/cold_counts.h"
 #include "bench/kvbench/failure.h"
 #include "bench/kvbench/resp.h"
 #include "bench/kvbench/subcommands.h"
@@ -213,6 +214,23 @@ void check_budget(const Json& counts, const Json& budget, Report& report) {
                                           : "all counts are within the budget");
 }
 
+// Adds the searches of a cold read to the counts and to the report.
+void count_cold_read(const Context& context, const Json& budget, Json& counts, Report& report) {
+  const Json::json_pointer place("/cold-GET/searches");
+  const double allowed = budget.is_null() ? 0 : budget.value(place, 0.0);
+  const auto searches = searches_per_cold_read(context);
+  counts[place] = searches.value_or(allowed);
+  if (!searches) {
+    report.notes.emplace_back("cold-GET is not counted: the file system lacks RWF_NOWAIT");
+  } else if (!budget.is_null() && std::abs(*searches - allowed) > 0.1) {
+    report.failed = true;
+    report.notes.push_back(fmt::format(
+        "error: cold-GET: {} searches a command, but the budget is {}", *searches, allowed));
+  } else {
+    report.notes.push_back(fmt::format("cold-GET: {} searches in RocksDB a command", *searches));
+  }
+}
+
 Report count_patterns(const Context& context, const CountOptions& options) {
   const Json budget = options.budget.empty() ? Json() : read_budget(options.budget);
   if (!options.write_budget.empty()) {
@@ -234,8 +252,11 @@ Report count_patterns(const Context& context, const CountOptions& options) {
     }
   }
   Report report{.title = "counts", .results = {{"patterns", counts}}, .tables = {table}};
+  if (options.patterns == pattern_names()) {
+    count_cold_read(context, budget, counts, report);
+  }
   if (!options.budget.empty()) {
-    check_budget(counts, budget, report);
+    check_budget(report.results["patterns"], budget, report);
   }
   if (!options.write_budget.empty() &&
       !(std::ofstream(options.write_budget) << counts.dump(2) << '\n'

@@ -1,6 +1,7 @@
 """A node reads small keys into memory after its start."""
 
 import os
+import time
 
 from harness import check, check_contains, check_equal, eventually
 from resp_scenarios import speaks
@@ -24,8 +25,9 @@ def run_on_all_keys(node, commands):
         return [client.ask(*commands[i % len(commands)].replace("#", f"key:{i}").encode().split()) for i in range(KEYS)]
 
 
-def fetches(node):
-    return node.metrics()["starling_disk_fetches_total"]
+def searches(node):
+    time.sleep(0.3)  # the node may serve metrics that are 250 ms old
+    return node.metrics()["starling_state_searches_total"]
 
 
 def scenario_preload_of_all_types(lab):
@@ -35,14 +37,16 @@ def scenario_preload_of_all_types(lab):
     answers = run_on_all_keys(a, READS)
     a.digest()  # writes a checkpoint
     a.restart("--no-preload")
+    before = searches(a)
     check_equal(run_on_all_keys(a, READS), answers, "the answers from the disk")
-    check(fetches(a) > 0 and "the preload" not in a.log(), "a node with --no-preload reads from the disk")
+    check(searches(a) >= before + KEYS and "the preload" not in a.log(), "a node with --no-preload reads from the disk")
     a.restart()
     eventually(lambda: a.metrics()["starling_log_bytes"] == 0, "a new member needs the state")
     for node in (a, lab.node("b", join=[a])):
         eventually(lambda: f"the preload has read {KEYS} keys" in node.log(), f"{node.name} has all keys in memory")
+        before = searches(node)
         check_equal(run_on_all_keys(node, READS), answers, f"the answers of {node.name}")
-        check_equal(fetches(node), 0, f"the reads of {node.name} from the disk")
+        check(searches(node) < before + KEYS / len(READS), f"{node.name} reads no type from the disk")
 
 
 def scenario_no_preload_beyond_memory(lab):

@@ -14,6 +14,8 @@
 #include <rocksdb/env.h>
 #include <rocksdb/file_system.h>
 
+#include "storage/rocksdb/files/table_reads.h"
+
 namespace starling::test {
 
 // Calls on files whose path contains a given text fail. Compactions can be delayed. All other calls
@@ -176,5 +178,11 @@ struct FaultyDisk {
   std::shared_ptr<FaultyFiles> files = std::make_shared<FaultyFiles>();
   std::unique_ptr<rocksdb::Env> env = rocksdb::NewCompositeEnv(files);
 };
+
+// As if the page cache had nothing: a read that must not wait gets only the block cache.
+inline rocksdb::Env* without_page_cache() {
+  static const auto env = rocksdb::NewCompositeEnv(no_wait_file_system(0));
+  return env.get();
+}
 
 }  // namespace starling::test

@@ -11,7 +11,10 @@
 #include <doctest/doctest.h>
 
 #include "storage/key_row.h"
+#include "storage/rocksdb/dead_bytes.h"
+#include "storage/rocksdb/state_reader.h"
 #include "tests/storage/directory_helpers.h"
+#include "tests/storage/faulty_files.h"
 #include "tests/storage/store_helpers.h"
 #include "tests/support/temp_dir.h"
 
@@ -33,7 +36,9 @@ TEST_CASE("an uncached row answers would_block until a blocking read has loaded 
     }
     checkpoint(*store, 1, rows);
   }
-  const auto store = open(dir.path());
+  RocksDbOptions options;
+  options.env = without_page_cache();
+  const auto store = open(dir.path(), options);
   const std::string key = member_key("s1", "e");
   const std::string object = encode_object_prefix(0, {0, "s1"});
   const std::string behind = object + "\xFF";
@@ -54,6 +59,30 @@ TEST_CASE("an uncached row answers would_block until a blocking read has loaded 
   CHECK(rows_of(*store->snapshot(), object, behind).size() == 1);
   CHECK(rows_of(*store->cached_snapshot(), object, behind).size() == 1);
   CHECK(must(store->cached_snapshot()->get(key)) == std::string(100, 'x'));
+}
+
+TEST_CASE("the block cache is cleared when a compaction has replaced the tables") {
+  const TempDir dir;
+  const auto cache = rocksdb::NewLRUCache(64 << 20);
+  rocksdb::Options options = state_options(cache);
+  options.create_if_missing = true;
+  options.listeners = {std::make_shared<DeadBytes>(cache)};
+  OpenedDatabase opened = nullptr;
+  REQUIRE(rocksdb::DB::Open(options, dir / "state", &opened).ok());
+  const std::unique_ptr<rocksdb::DB> database(std::exchange(opened, nullptr));
+  std::string value(10'000, 'x');
+  for (int table = 0; table < 2; ++table) {
+    for (int i = 0; i < 200; ++i) {
+      REQUIRE(database->Put({}, std::to_string(i), value).ok());
+    }
+    REQUIRE(database->Flush({}).ok());
+    for (int i = 0; i < 200; ++i) {
+      REQUIRE(database->Get({}, std::to_string(i), &value).ok());
+    }
+  }
+  REQUIRE(cache->GetUsage() > 4'000'000);
+  REQUIRE(database->CompactRange({}, nullptr, nullptr).ok());
+  CHECK(cache->GetUsage() < 100'000);
 }
 
 TEST_CASE("a checkpoint is refused while the log is not durable up to it") {

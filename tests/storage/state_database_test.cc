@@ -33,6 +33,7 @@ constexpr int state_rows = 4000;
 RocksDbOptions small_tables() {
   RocksDbOptions options;
   options.state_file_bytes = 8 << 10;
+  options.env = without_page_cache();
   return options;
 }
 

@@ -95,17 +95,19 @@ bool Eviction::is_large(const Cells& cells) const {
 }
 
 // Frees a little more than it has to, so that most commands find room. If nearly all is dirty, the
-// search is in vain. So its length depends on the growth since the last one.
+// search is in vain. So its length depends on the growth since the last one: about eight
+// visits for each object of the usual size.
 void Eviction::evict_cells() {
   constexpr int max_spared = 32;  // in a row
   constexpr int max_rounds = 3;
   constexpr std::size_t min_visits = 16;
-  constexpr std::size_t bytes_per_visit = 16;
   const std::size_t before = table_.bytes();
   if (before <= bound_) {
     return;
   }
   const std::size_t growth = before - std::clamp(stuck_at_bytes_, bound_, before);
+  const std::size_t object_bytes = before / (table_.objects().size() + 1);
+  const std::size_t bytes_per_visit = std::clamp<std::size_t>(object_bytes / 8, 16, 256);
   const std::size_t max_empty_visits = min_visits + growth / bytes_per_visit;
   int ahead = 16;
   const auto goes_on = [&] {

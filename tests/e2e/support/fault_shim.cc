@@ -1,6 +1,6 @@
-// Gives one process a wrong wall clock, a disk that syncs slowly or only pretends to, or a limit of
-// threads. tests/e2e/support/shim.py loads it with LD_PRELOAD and switches the faults while the
-// process runs. The monotonic clock, by which programs wait, stays right.
+// Gives one process a wrong wall clock, a disk that stalls reads, syncs slowly or only pretends to,
+// or a limit of threads. tests/e2e/support/shim.py loads it with LD_PRELOAD and switches the faults
+// while the process runs. The monotonic clock, by which programs wait, stays right.
 #include <atomic>
 #include <cerrno>
 #include <cstdint>
@@ -11,6 +11,7 @@
 #include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <dlfcn.h>
@@ -27,15 +28,19 @@ struct Faults {
   std::int64_t syncs_lie;
   std::int64_t max_threads;  // that the process may start in its life; 0: no limit
   std::int64_t sync_delay_us;
+  std::int64_t reads_stall;
+  std::int64_t no_wait_errno;  // of each read with RWF_NOWAIT; 0: none
+  std::int64_t stalled_reads;  // this process writes it
 };
 
-const volatile Faults* faults() {
-  static const volatile Faults* const shared = [] {
+volatile Faults* faults() {
+  static volatile Faults* const shared = [] {
     const char* path = std::getenv("STARLING_FAULTS");
-    const int file = path == nullptr ? -1 : ::open(path, O_RDONLY | O_CLOEXEC);
-    void* page =
-        file < 0 ? MAP_FAILED : ::mmap(nullptr, sizeof(Faults), PROT_READ, MAP_SHARED, file, 0);
-    return page == MAP_FAILED ? nullptr : static_cast<const volatile Faults*>(page);
+    const int file = path == nullptr ? -1 : ::open(path, O_RDWR | O_CLOEXEC);
+    void* page = file < 0
+                     ? MAP_FAILED
+                     : ::mmap(nullptr, sizeof(Faults), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    return page == MAP_FAILED ? nullptr : static_cast<volatile Faults*>(page);
   }();
   return shared;
 }
@@ -60,6 +65,18 @@ int faulty_sync(const char* name, int file) {
     ::usleep(static_cast<useconds_t>(wrong->sync_delay_us));
   }
   return reinterpret_cast<Sync>(::dlsym(RTLD_NEXT, name))(file);
+}
+
+void stall_read() {
+  volatile Faults* wrong = faults();
+  if (wrong == nullptr || wrong->reads_stall == 0) {
+    return;
+  }
+  __atomic_fetch_add(&wrong->stalled_reads, 1, __ATOMIC_SEQ_CST);
+  while (wrong->reads_stall != 0) {
+    ::usleep(1000);
+  }
+  __atomic_fetch_sub(&wrong->stalled_reads, 1, __ATOMIC_SEQ_CST);
 }
 
 }  // namespace
@@ -91,6 +108,23 @@ time_t time(time_t* now) noexcept {
 
 int fsync(int file) { return faulty_sync("fsync", file); }
 int fdatasync(int file) { return faulty_sync("fdatasync", file); }
+
+ssize_t pread(int file, void* buffer, size_t size, off_t offset) {
+  stall_read();
+  static const auto next = reinterpret_cast<decltype(&pread)>(::dlsym(RTLD_NEXT, "pread"));
+  return next(file, buffer, size, offset);
+}
+
+ssize_t preadv2(int file, const iovec* buffers, int count, off_t offset, int flags) {
+  if ((flags & RWF_NOWAIT) == 0) {
+    stall_read();
+  } else if (faults() != nullptr && faults()->no_wait_errno != 0) {
+    errno = static_cast<int>(faults()->no_wait_errno);
+    return -1;
+  }
+  static const auto next = reinterpret_cast<decltype(&preadv2)>(::dlsym(RTLD_NEXT, "preadv2"));
+  return next(file, buffers, count, offset, flags);
+}
 
 int pthread_create(pthread_t* thread, const pthread_attr_t* attributes, void* (*body)(void*),
                    void* argument) noexcept {

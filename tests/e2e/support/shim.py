@@ -7,6 +7,7 @@ import time
 from harness import BIN, Skip
 
 SHIM = BIN / "fault_shim.so"
+SWITCHES = struct.Struct("=8q")
 
 
 class Shim:
@@ -19,6 +20,8 @@ class Shim:
         self.syncs_lie = False
         self.most_threads = 0
         self.sync_delay_us = 0
+        self.reads_stall = False
+        self.no_wait_errno = 0
         self.clock = (0, 0, 0)
 
     def set_clock(self, ahead_seconds=0, speed=1):
@@ -41,6 +44,20 @@ class Shim:
         self.sync_delay_us = int(seconds * 1e6)
         self._write()
 
+    def stall_reads(self, stalls=True):
+        """From now on each read that may wait for the disk waits until this is switched off."""
+        self.reads_stall = stalls
+        self._write()
+
+    def stalled_reads(self):
+        """The number of reads that wait now."""
+        return struct.unpack_from("=q", self.path.read_bytes(), SWITCHES.size)[0]
+
+    def fail_no_wait_reads(self, errno):
+        """From now on reads with RWF_NOWAIT fail. EAGAIN imitates an empty page cache, EOPNOTSUPP a file system without the flag."""
+        self.no_wait_errno = errno
+        self._write()
+
     def limit_threads(self, most):
         """The process gets no thread once it has started so many. 0 removes the limit."""
         self.most_threads = most
@@ -48,4 +65,5 @@ class Shim:
 
     def _write(self):
         with open(self.path, "r+b") as file:
-            file.write(struct.pack("=6q", *self.clock, self.syncs_lie, self.most_threads, self.sync_delay_us))
+            file.write(SWITCHES.pack(*self.clock, self.syncs_lie, self.most_threads, self.sync_delay_us, self.reads_stall,
+                                     self.no_wait_errno))

@@ -557,6 +557,33 @@ TEST_CASE("a key in use stays in memory while a large set passes through it") {
   CHECK(misses < 20);
 }
 
+TEST_CASE("a sweep over cold keys leaves the hot ones in memory, and keys that become hot enter") {
+  constexpr int keys = 12'000;
+  constexpr int hot_keys = 500;  // about half of the memory
+  TestGroup a(1, small_objects(500, 300'000));
+  for (int i = 0; i < keys; ++i) {
+    a.run(set(std::to_string(i), std::string(200, 'v')));
+    if (i % 200 == 199) {
+      a.checkpoint();
+    }
+  }
+  const auto reads_for = [&](int first, int count) {
+    a.store().reads = 0;
+    for (int i = first; i < first + count; ++i) {
+      REQUIRE(a.text(get(std::to_string(i))).size() == 200);
+    }
+    return a.store().reads;
+  };
+  for (const int first_hot : {0, hot_keys}) {
+    for (int round = 0; round < 10; ++round) {
+      reads_for(first_hot, hot_keys);
+    }
+    CHECK(reads_for(first_hot, hot_keys) < hot_keys / 10);
+    CHECK(reads_for(2 * hot_keys, keys - 2 * hot_keys) > keys / 2);
+    CHECK(reads_for(first_hot, hot_keys) < hot_keys / 10);
+  }
+}
+
 TEST_CASE("the tombstones of deleted counters are on disk and not in memory") {
   TestGroup a(1);
   TestGroup b(2);

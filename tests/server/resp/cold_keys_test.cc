@@ -34,6 +34,12 @@ class ColdNode {
   [[nodiscard]] std::unique_ptr<resp::Session> client() {
     return std::make_unique<resp::Session>(*server, "client", "server");
   }
+  // The requested rows have been read, and the cache keeps them.
+  void fill_cache() {
+    backend.store.set_far(false);
+    read_disk();
+    backend.store.set_far(true);
+  }
   // The requested rows have been read.
   void read_disk() {
     backend.end_tick();
@@ -147,12 +153,70 @@ TEST_CASE("a script whose keys only the disk has is unwound, and nothing of that
   CHECK(said(*client) == "'6'");
 }
 
-TEST_CASE("a blocking pop enters the queue once") {
+TEST_CASE("a blocking pop waits for the disk before it enters the queue") {
   ColdNode node{"RPUSH l x"};
   const auto client = node.client();
-  client->received(request(words("BLPOP l 0")));
+  client->received(request(words("BLPOP l 0")) + request(words("BLPOP l 0")));
+  CHECK(said(*client).empty());
+  CHECK(node.server->waiters().size() == 0);
+  node.fill_cache();
   CHECK(said(*client) == "['l', 'x']");
-  CHECK(node.backend.fetched.empty());
+  CHECK(node.server->waiters().size() == 1);
+}
+
+TEST_CASE("a waiting client keeps its place and its element while the disk is read for it") {
+  ColdNode node{"RPUSH target x"};
+  node.backend.end_tick();
+  auto first = node.client();
+  const auto second = node.client();
+  const auto pusher = node.client();
+  first->received(request(words("BLMOVE jobs target LEFT RIGHT 1")));
+  second->received(request(words("BLPOP jobs 0")));
+  pusher->received(request(words("RPUSH jobs a")));
+  node.server->resume();
+  CHECK(node.backend.fetched.size() == 1);
+  CHECK(said(*first).empty());
+  CHECK(said(*second).empty());
+  SUBCASE("even if its timeout passes") {
+    node.backend.idle_ms(2000);
+    node.server->resume();
+    node.fill_cache();
+    CHECK(said(*first) == "'a'");
+    CHECK(said(*second).empty());
+  }
+  SUBCASE("the next one gets the element if it disconnects") {
+    first.reset();
+    node.fill_cache();
+    CHECK(said(*second) == "['jobs', 'a']");
+  }
+}
+
+TEST_CASE("EXEC asks the disk for all its keys at once, and runs its commands once") {
+  ColdNode node{"SET n 1", "HSET h f v", "RPUSH l x"};
+  node.backend.end_tick();
+  const auto client = node.client();
+  for (const auto* line : {"MULTI", "INCR new", "INCR n", "HGET h f", "LPOP l", "EXEC"}) {
+    client->received(request(words(line)));
+  }
+  CHECK(said(*client) == "OK QUEUED QUEUED QUEUED QUEUED");
+  REQUIRE(node.backend.fetched.size() == 1);
+  CHECK(node.backend.fetched.front().size() == 3);
+  node.fill_cache();
+  CHECK(said(*client) == "[1, 2, 'v', 'x']");
+}
+
+TEST_CASE("a write to a watched key aborts an EXEC that waits for the disk") {
+  ColdNode node{"SET watched 1", "SET cold 1"};
+  const auto client = node.client();
+  const auto other = node.client();
+  client->received(request(words("WATCH watched")));
+  CHECK(said(*client).empty());
+  node.fill_cache();
+  client->received(request(words("MULTI")) + request(words("INCR cold")) + request(words("EXEC")));
+  CHECK(said(*client) == "OK OK QUEUED");
+  other->received(request(words("INCR watched")));
+  node.fill_cache();
+  CHECK(said(*client).starts_with("nil"));
 }
 
 TEST_CASE("a pipeline asks the disk for all its keys at once, and is answered in order") {
