@@ -30,7 +30,7 @@ struct Set {
   LazyFree garbage;
   PagePool pool{MemTableLimits().page_cells, garbage};
   Cells cells;
-  CellEditor editor{cells, pool, false};
+  CellEditor editor{cells, pool, nullptr};
 };
 
 void insertion(benchmark::State& state) {

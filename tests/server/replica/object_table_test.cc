@@ -116,11 +116,11 @@ TEST_CASE("an entry keeps the shape of its rows, or else does not know their tim
   for (const std::int64_t time :
        {std::int64_t{1'800'000'000'000}, never_expires, StoredShape::unknown_ms}) {
     entry->set_shape({StoredShape::Form::key_row, time});
-    CHECK(entry->shape() == StoredShape{StoredShape::Form::key_row, time});
+    CHECK(entry->shape().get() == StoredShape{StoredShape::Form::key_row, time});
   }
   for (const std::int64_t time : {std::int64_t{-5}, never_expires - 1}) {
     entry->set_shape({StoredShape::Form::cell_rows, time});
-    CHECK(entry->shape() == StoredShape{StoredShape::Form::cell_rows});
+    CHECK(entry->shape().get() == StoredShape{StoredShape::Form::cell_rows});
   }
 }
 
