@@ -42,7 +42,7 @@ std::string unhex(std::string_view text) {
   return bytes;
 }
 
-// Two nodes write through the native door, partly while they are cut off from each other.
+// Two nodes write through the native listener, partly while they are cut off from each other.
 void write_apart(MemoryStore& store) {
   TestGroup a(1);
   TestGroup b(2);

@@ -117,7 +117,7 @@ TEST_CASE("an impossible length is refused as soon as it is read") {
   CHECK(error_after(std::string("\x16\x03\x01\x02\x00\x01\x00\x01", 8)) == FrameError::bad_length);
 }
 
-TEST_CASE("a length over the door's limit is refused as soon as it is read") {
+TEST_CASE("a length over the listener's limit is refused as soon as it is read") {
   CHECK(error_after(header(0xFFFFFFF8)) == FrameError::too_large);
   CHECK(error_after(header(max_frame_body + 8)) == FrameError::too_large);
   CHECK(error_after(header(72), 64) == FrameError::too_large);
@@ -127,7 +127,7 @@ TEST_CASE("a length over the door's limit is refused as soon as it is read") {
   CHECK(take_all(reader).size() == 1);
 }
 
-TEST_CASE("a door raises its limit after the hello") {
+TEST_CASE("a listener raises its limit after the hello") {
   FrameReader reader(64);
   reader.feed(encode_frame(body_of(64, 'x')) + encode_frame(body_of(128, 'y')));
   const auto hello = reader.next();

@@ -29,7 +29,7 @@ struct Refused {
   std::string sentence;  // a part of the error
 };
 
-TEST_CASE("defaults: loopback doors, everysec, half of the memory, the name of the host") {
+TEST_CASE("defaults: loopback listeners, everysec, half of the memory, the name of the host") {
   const auto config = parse({"--data", "/d"});
   REQUIRE(config);
   CHECK(config->data == "/d");
@@ -212,7 +212,7 @@ TEST_CASE("any address works with --insecure, loopback without") {
   CHECK(parse({"--data", "d", "--client", "localhost:1"}));
 }
 
-TEST_CASE("with TLS a door may leave loopback if its clients must show a certificate") {
+TEST_CASE("with TLS a listener may leave loopback if its clients must show a certificate") {
   const auto with_tls = [](std::vector<std::string> more) {
     std::vector<std::string> args{"--data",    "d", "--tls-cert", "c",
                                   "--tls-key", "k", "--tls-ca",   "a"};

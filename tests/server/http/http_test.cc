@@ -309,7 +309,7 @@ TEST_CASE("health is ok, degraded or draining, with reasons") {
   CHECK(readyz(facts.answer).status == 503);
 }
 
-TEST_CASE("the load that health tells of is that of both doors") {
+TEST_CASE("the load that health tells of is that of both listeners") {
   NodeStatus snapshot = ready_status();
   snapshot.requests_per_second = 12.5;
   snapshot.cpu_cores = 0.75;

@@ -444,7 +444,7 @@ TEST_CASE("before its hello a peer may not send much") {
   CHECK(remote->closed);
 }
 
-TEST_CASE("a silent stranger at the peer door is closed") {
+TEST_CASE("a silent stranger at the peer listener is closed") {
   PeerBench bench;
   const auto silent = bench.connects();
   const auto member = bench.connects();

@@ -1,4 +1,4 @@
-// The RESP door with bad clients: other protocols, broken requests, silence. Rows are those of
+// The RESP listener with bad clients: other protocols, broken requests, silence. Rows are those of
 // tests/bad-inputs.md.
 #include "server/net/resp_listener.h"
 

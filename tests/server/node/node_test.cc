@@ -127,7 +127,7 @@ TEST_CASE("a reply larger than any socket buffer arrives whole") {
   CHECK(std::get<std::string>(std::get<wire::Response>(got[0]).results.at(0)) == value);
 }
 
-TEST_CASE("garbage at a door ends that connection only") {
+TEST_CASE("garbage at a listener ends that connection only") {
   const test::TempDir directory;
   RunningNode node(config_in(directory / "d"));
   RawSocket steady(node.port("client"));

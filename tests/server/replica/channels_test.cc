@@ -14,7 +14,7 @@ Channels& channels(TestCluster& cluster, const std::string& node) {
   return cluster.at(node).replica->channels();
 }
 
-// Publishes like a door: a tick follows.
+// Publishes like a listener: a tick follows.
 void publish(TestCluster& cluster, const std::string& node, const std::string& channel,
              const std::string& text) {
   channels(cluster, node).publish(channel, text, false);
@@ -231,7 +231,7 @@ TEST_CASE("acknowledgements let a stream of messages go on for ever") {
   CHECK(cluster.view("a").messages.dropped == 0);
 }
 
-TEST_CASE("a node whose door takes nothing keeps a bounded amount") {
+TEST_CASE("a node whose listener takes nothing keeps a bounded amount") {
   Channels channels;
   wire::Messages messages;
   messages.messages.assign(100, {"news", std::string(1u << 20, 't'), false});

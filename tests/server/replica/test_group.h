@@ -74,7 +74,7 @@ class TestGroup {
   }
   std::string text(const Command& one) { return std::get<std::string>(run(one)); }
 
-  // Runs a function on a transaction, like the doors.
+  // Runs a function on a transaction, like the listeners.
   void work(const Group::CommandFn& work) {
     const auto ran = group_->run(work, now_ms, static_cast<std::int64_t>(now_ms));
     REQUIRE_MESSAGE(ran, ran.error().message);

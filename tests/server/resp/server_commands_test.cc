@@ -469,18 +469,18 @@ TEST_CASE("WAITAOF says whether writes are on this disk, and on how many others"
 
 TEST_CASE("commands of Redis that are not here say what to do instead") {
   TestServer redis;
-  const auto sends = [&](const char* line, const char* part) {
+  const auto error_has = [&](const char* line, const char* part) {
     const std::string answer = redis.ask(line);
     CHECK_MESSAGE((answer.starts_with("-ERR ") && answer.contains(part)), line, ": ", answer);
   };
-  sends("PSYNC ? -1", "kvd with --join");
-  sends("TS.ADD k * 1", "no time series");
-  sends("ft.search i x", "no search index");
-  sends("VADD k VALUES 1 1 e", "no vector sets");
-  sends("LATENCY GRAPH command", "LATENCY HISTORY");
-  sends("CLUSTER MEET h 1", "--join");
-  sends("MEMORY PURGE", "MEMORY STATS");
-  sends("CONFIG REWRITE", "without a config file");
+  error_has("PSYNC ? -1", "kvd with --join");
+  error_has("TS.ADD k * 1", "no time series");
+  error_has("ft.search i x", "no search index");
+  error_has("VADD k VALUES 1 1 e", "no vector sets");
+  error_has("LATENCY GRAPH command", "LATENCY HISTORY");
+  error_has("CLUSTER MEET h 1", "--join");
+  error_has("MEMORY PURGE", "MEMORY STATS");
+  error_has("CONFIG REWRITE", "without a config file");
   CHECK(redis.ask("NOSUCH x").starts_with("-ERR unknown command 'NOSUCH'"));
   CHECK(redis.ask("CLIENT NOSUCH").starts_with("-ERR unknown subcommand 'NOSUCH'"));
 }

@@ -112,7 +112,7 @@ TEST_CASE("the input of one turn is one tick: one record, then the replies, then
   CHECK(bench.counters.log_records == 1);
 }
 
-TEST_CASE("a request that a door has read and not run yet belongs to the same tick") {
+TEST_CASE("a request that a listener has read and not run yet belongs to the same tick") {
   Bench bench;
   bench.set(1, "a", "1");
   bench.batched_request = 2;

@@ -1,5 +1,5 @@
-// Commands of the Redis door in the form of native ones, so that requests, answers and checkers are
-// the same for both doors.
+// Commands of the Redis port in the form of native ones, so that requests, answers and checkers are
+// the same for both ports.
 #pragma once
 
 #include <algorithm>
@@ -65,7 +65,7 @@ inline constexpr const char* script_of_commands =
 [[nodiscard]] inline bool is_redis(const wire::Command& command) {
   return command.code == redis_code;
 }
-// True if the request is for the Redis door. All its commands are for the same door.
+// True if the request is for the Redis port. All its commands are for the same port.
 [[nodiscard]] inline bool is_redis(const wire::Request& request) {
   return !request.commands.empty() && is_redis(request.commands.front());
 }

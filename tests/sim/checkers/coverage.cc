@@ -58,7 +58,7 @@ constexpr const char* wanted[] = {
     "branch part of a long command", "branch write waits for a long command's key",
     "branch entry of a peer waits for a long command's key", "client gone within its long command",
     "fault crash within a long command",
-    // the Redis door
+    // the Redis port
     "command SCRIPT", "branch script wrote an entry", "branch script ran in turns", "command SET",
     "command SET PX", "command SET KEEPTTL", "command INCRBY", "command DEL", "command SADD",
     "command SREM", "command SUNION", "command SUNIONSTORE", "command HSET", "command HDEL",

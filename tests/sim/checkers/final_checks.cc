@@ -253,7 +253,7 @@ class FinalChecks {
     return up == members_.end() ? VersionVector{} : applied_at(cluster_, *up);
   }
 
-  // Three kinds of requests: native ones, and those of the Redis door to each of its two databases.
+  // Three kinds of requests: native ones, and those of the Redis port to each of its two databases.
   using Reads = std::array<std::vector<Command>, 3>;
 
   // Adds the commands that read all of a key of this type.
@@ -264,9 +264,9 @@ class FinalChecks {
     const auto native = [&](CommandCode code) {
       reads[0].push_back({code, key.db, std::string(key.key), {}, 0});
     };
-    std::vector<Command>& door = reads.at(1 + key.db);
+    std::vector<Command>& redis = reads.at(1 + key.db);
     const auto redis = [&](const char* name) {
-      door.push_back(redis_command(std::string(name) + " " + std::string(key.key), key.db));
+      redis.push_back(redis_command(std::string(name) + " " + std::string(key.key), key.db));
     };
     redis("PEXPIRETIME");
     if (type == wire::Result("string")) {
@@ -288,7 +288,7 @@ class FinalChecks {
       redis("JSON.GET");
     } else if (type == wire::Result("zset")) {
       redis("ZCARD");
-      door.push_back(
+      redis.push_back(
           redis_command(Words{"ZRANGE", std::string(key.key), "0", "-1", "WITHSCORES"}, key.db));
     } else {
       native(CommandCode::mv_get);

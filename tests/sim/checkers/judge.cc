@@ -125,20 +125,20 @@ void Judge::ticked(std::size_t index, const Tick& tick) {
   ++node.tick;
 }
 
-// Checks the answers of both doors in the order in which the commands ran. The order follows from
+// Checks the answers of both ports in the order in which the commands ran. The order follows from
 // their tokens. A write comes before the reads that saw it.
 void Judge::answer_all(NodeHistory& node, const Tick& tick) {
   struct Next {
     replica::RequestId id;
     const wire::Response* response;
-    const RedisAnswer* door;
+    const RedisAnswer* redis;
   };
   const auto seen = [&](const Next& next) { return next.response->token.at(node.self); };
   std::vector<Next> all;
   auto native = tick.effects.replies.begin();
-  for (const RedisAnswer& door : tick.door) {
-    const Next next{door.id, &door.response, &door};
-    const bool wrote = door.before < seen(next);
+  for (const RedisAnswer& redis : tick.redis) {
+    const Next next{redis.id, &redis.response, &redis};
+    const bool wrote = redis.before < seen(next);
     for (; native != tick.effects.replies.end(); ++native) {
       const Next other{native->id, &native->response, nullptr};
       if (seen(other) > seen(next) || (wrote && seen(other) == seen(next))) {
@@ -152,8 +152,8 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
     all.push_back({native->id, &native->response, nullptr});
   }
   for (const Next& next : all) {
-    if (next.door != nullptr && next.door->is_part) {
-      wrote_part(node, *next.door);
+    if (next.redis != nullptr && next.redis->is_part) {
+      wrote_part(node, *next.redis);
       continue;
     }
     const auto request = node.asked.find(next.id);
@@ -164,11 +164,11 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
     const NodeHistory::Asked was = std::move(request->second);
     node.asked.erase(request);
     Ran ran{was.request, *next.response, {tick.expiry}};
-    if (next.door != nullptr && next.door->run != nullptr) {
-      ran.run = next.door->run.get();
+    if (next.redis != nullptr && next.redis->run != nullptr) {
+      ran.run = next.redis->run.get();
       ran.times = ran.run->times;
       ran.times.insert(ran.times.begin(), was.expiry);
-      ran.times.push_back(next.door->expiry);  // it may have run once more, and not been long
+      ran.times.push_back(next.redis->expiry);  // it may have run once more, and not been long
       // The clock for deadlines follows the wall clock, so a turn may see it a millisecond off.
       // The last time stays the last, because it is the most likely one.
       const std::vector<ExpiryTime> seen_times = ran.times;
@@ -176,14 +176,14 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
         ran.times.insert(ran.times.begin(),
                          {{time.ms - 1, time.clocks}, {time.ms + 1, time.clocks}});
       }
-    } else if (next.door != nullptr) {
+    } else if (next.redis != nullptr) {
       ran.times = {was.expiry,
-                   next.door->expiry};  // the answer may be noticed later than the command ran
+                   next.redis->expiry};  // the answer may be noticed later than the command ran
     } else if (was.tick == node.tick && was.expiry != tick.expiry) {
       ran.times = {was.expiry,
                    tick.expiry};  // the command ran when it came, or at the end of this tick
     }
-    ran.by_script = next.door != nullptr && next.door->by_script;
+    ran.by_script = next.redis != nullptr && next.redis->by_script;
     if (!violation_) {
       answered(node, ran);
     }

@@ -40,7 +40,7 @@ class Judge {
   // A tick has ended. None of its effects was performed yet.
   struct Tick {
     const replica::Effects& effects;
-    const std::vector<RedisAnswer>& door;  // the answers of its Redis door
+    const std::vector<RedisAnswer>& redis;  // the answers of its Redis port
     std::uint64_t now_us = 0;
     std::uint64_t wall_ms = 0;
     ExpiryTime expiry;

@@ -11,7 +11,7 @@ namespace starling::sim {
 
 [[nodiscard]] std::int64_t clamped(Int128 value);
 
-// The actions from which the commands of both doors are built.
+// The actions from which the commands of both ports are built.
 class Act {
  public:
   using Part = Oracle::Part;
@@ -57,7 +57,7 @@ class Act {
   void leave(Oracle::Atom atom);
   void leave_value(Part part, ObjectType type, const std::string& sub, std::string bytes);
 
-  // Commands that exist at both doors.
+  // Commands that exist at both ports.
   wire::Result add(const Number& number, Part part, const std::string& sub, std::int64_t delta);
   void set_string(const std::string& text, bool keep_deadline);
   bool set_bit(std::uint64_t offset, bool value);  // returns the old bit

@@ -242,7 +242,7 @@ class StreamCommand : public OracleCommand {
     });
   }
 
-  // -- reading: lists of texts, as those of a Door --
+  // -- reading: lists of texts, as those of a RedisPort --
   Result xlen() {
     return of_type(ObjectType::stream,
                    [&] { return static_cast<std::int64_t>(stream().entries.size()); });

@@ -50,7 +50,7 @@ Result error(const std::string& code) {
   return wire::Error{codes.at(code), {}};
 }
 
-// Lists hold texts only, as those of a Door do. The parts of a list within a list follow each
+// Lists hold texts only, as those of a RedisPort do. The parts of a list within a list follow each
 // other.
 void add_texts(const json& reply, std::vector<std::string>& texts) {
   if (reply.is_array()) {

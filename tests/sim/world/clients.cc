@@ -135,8 +135,8 @@ void Clients::act_as_redis(wire::Request& request) {
   for (std::size_t i = 0; i < commands; ++i) {
     wire::Command command = commands_.has_documents() && random_.chance(0.45)
                                 ? commands_.on_document()
-                            : random_.chance(0.35) ? commands_.door_read()
-                                                   : commands_.door_write();
+                            : random_.chance(0.35) ? commands_.redis_read()
+                                                   : commands_.redis_write();
     if (second) {
       command.db = 1;
       for (std::size_t key = keys_of_words(command.args); key > 0; --key) {

@@ -86,7 +86,7 @@ void Cluster::start(std::size_t index) {
     return;
   }
   node.replica = std::move(*opened);
-  node.door = std::make_unique<RedisPort>(
+  node.redis = std::make_unique<RedisPort>(
       *node.replica,
       RedisPort::Shell{[this, &node] { return now(node); },
                        [this, &node](std::uint64_t delay_us) {
@@ -199,7 +199,7 @@ void Cluster::crash(Node& node, bool power) {
   if (works(node.index)) {
     coverage_.hit("fault crash within a long command");
   }
-  node.door.reset();
+  node.redis.reset();
   node.replica.reset();
   node.crash_fuse.light(0);
   node.disk.revive();
@@ -256,22 +256,22 @@ void Cluster::schedule_tick(Node& node) {
 void Cluster::tick(Node& node) {
   const Now then = now(node);
   judge_.clock(node.index, then.unix_ms);
-  const auto door = node.door->take_answers();
+  const auto answers = node.redis->take_answers();
   const ExpiryTime expiry{node.replica->expiry_ms(then), node.replica->deadline_offsets()};
   talk_.act(node.index, *node.replica);
   auto effects = node.replica->end_tick(then);
-  judge_.ticked(node.index, {effects, door, now_us(), then.unix_ms, expiry,
+  judge_.ticked(node.index, {effects, answers, now_us(), then.unix_ms, expiry,
                              [&] { return node.replica->view(then); }});
   const std::uint64_t wake = effects.wake_at_us;
-  if (!failed() && perform(node, effects, door)) {
+  if (!failed() && perform(node, effects, answers)) {
     sync_if_due(node);
     set_alarm(node, wake);
     constexpr std::uint64_t looks_every = 16;
     if (++node.ticks % looks_every == 0) {
       look(node);
     }
-    node.door->resume();
-    if (!judge_.judges_data() && node.door->has_answers()) {
+    node.redis->resume();
+    if (!judge_.judges_data() && node.redis->has_answers()) {
       node.replica->step(replica::TimerFired{}, now(node));
     }
     ++talks_checked_;
@@ -299,9 +299,9 @@ void Cluster::look(Node& node) {
 }
 
 // The order of the effects is part of the interface of the core.
-bool Cluster::perform(Node& node, Effects& effects, const std::vector<RedisAnswer>& door) {
+bool Cluster::perform(Node& node, Effects& effects, const std::vector<RedisAnswer>& answers) {
   std::ranges::move(effects.traced, std::back_inserter(node.traced));
-  if (!commit(node, effects) || !answer(node, effects, door) || !talk(node, effects)) {
+  if (!commit(node, effects) || !answer(node, effects, answers) || !talk(node, effects)) {
     return false;
   }
   begin_jobs(node, effects);
@@ -336,7 +336,7 @@ bool Cluster::commit(Node& node, const Effects& effects) {
   return !effects.sync_first || sync(node);
 }
 
-bool Cluster::answer(Node& node, const Effects& effects, const std::vector<RedisAnswer>& door) {
+bool Cluster::answer(Node& node, const Effects& effects, const std::vector<RedisAnswer>& answers) {
   for (const auto& event : effects.events) {
     note(name(node.index) + " says: " + event.text);
   }
@@ -345,7 +345,7 @@ bool Cluster::answer(Node& node, const Effects& effects, const std::vector<Redis
       return false;
     }
   }
-  for (const auto& reply : door) {
+  for (const auto& reply : answers) {
     if (reply.is_part) {
       note(name(node.index) + " has written a part of what is under way");
     } else if (!deliver_reply(node, reply.id, reply.response)) {
@@ -473,7 +473,7 @@ replica::RequestId Cluster::request(std::size_t index, wire::Request request, On
   }
   Node& node = *nodes_[index];
   judge_.clock(index, now(node).unix_ms);
-  node.door->ask(id, request);
+  node.redis->ask(id, request);
   node.replica->tick_full() ? tick(node) : schedule_tick(node);
   return id;
 }
@@ -483,26 +483,26 @@ std::vector<resp::Reply> Cluster::ask_at_once(std::size_t node, const std::vecto
     return {};
   }
   schedule_tick(*nodes_[node]);
-  return nodes_[node]->door->ask_at_once(reads);
+  return nodes_[node]->redis->ask_at_once(reads);
 }
 
 void Cluster::give_up(std::size_t index, replica::RequestId id) {
   if (waiting_.erase(id) > 0 && up(index)) {
     coverage_.hit("client gone");
-    if (nodes_[index]->door->works_for(id)) {
+    if (nodes_[index]->redis->works_for(id)) {
       coverage_.hit("client gone within its long command");
     }
-    nodes_[index]->door->give_up(id);
+    nodes_[index]->redis->give_up(id);
     feed(index, replica::ClientGone{{id}});
   }
 }
 
-// Counts requests that wait for a key of a long command, at either door.
+// Counts requests that wait for a key of a long command, at either port.
 void Cluster::count_waiting(const Node& node, const wire::Request& request) {
   const replica::KeyLocks& locks = node.replica->locks();
   const bool waits =
       is_redis(request)
-          ? node.door->writes_locked_key(request)
+          ? node.redis->writes_locked_key(request)
           : locks.any() && std::ranges::any_of(request.commands, [&](const wire::Command& command) {
               return wire::is_write(command.code) &&
                      !locks.allows(command.db, command.key, replica::KeyLocks::Use::write);

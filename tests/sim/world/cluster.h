@@ -66,7 +66,7 @@ class Cluster final : private Endpoints {
   [[nodiscard]] bool up(std::size_t node) const { return nodes_[node]->replica != nullptr; }
   // True while a long command of a Redis client runs.
   [[nodiscard]] bool works(std::size_t node) const {
-    return nodes_[node]->door != nullptr && nodes_[node]->door->works();
+    return nodes_[node]->redis != nullptr && nodes_[node]->redis->works();
   }
   [[nodiscard]] std::size_t size() const { return nodes_.size(); }
   [[nodiscard]] const std::string& name(std::size_t node) const override {
@@ -157,7 +157,7 @@ class Cluster final : private Endpoints {
     NodeClock clock;
     FaultyStore disk;
     std::unique_ptr<replica::Replica> replica;  // null while the node is down
-    std::unique_ptr<RedisPort> door;            // for Redis clients; null while the node is down
+    std::unique_ptr<RedisPort> redis;           // for Redis clients; null while the node is down
     std::uint64_t lifetime = 0;                 // events of earlier lifetimes are ignored
     std::uint64_t monotonic_offset_us = 0;
     bool tick_pending = false;
@@ -201,9 +201,9 @@ class Cluster final : private Endpoints {
   void tick(Node& node);
   void look(Node& node);
   // These functions return false if the node has crashed meanwhile.
-  bool perform(Node& node, replica::Effects& effects, const std::vector<RedisAnswer>& door);
+  bool perform(Node& node, replica::Effects& effects, const std::vector<RedisAnswer>& answers);
   bool commit(Node& node, const replica::Effects& effects);
-  bool answer(Node& node, const replica::Effects& effects, const std::vector<RedisAnswer>& door);
+  bool answer(Node& node, const replica::Effects& effects, const std::vector<RedisAnswer>& answers);
   bool deliver_reply(Node& node, replica::RequestId id, const wire::Response& response);
   void count_waiting(const Node& node, const wire::Request& request);
   void count_waiting(const Node& node, const wire::PeerMessage& message);

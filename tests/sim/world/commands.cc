@@ -147,7 +147,7 @@ Command CommandMix::special() {
   }
 }
 
-// ---------------------------------------------------------------- the Redis door
+// ---------------------------------------------------------------- the Redis port
 
 const char* CommandMix::one_of(std::initializer_list<const char*> words) {
   return *(words.begin() + random_.below(words.size()));
@@ -392,7 +392,7 @@ Command CommandMix::on_document() {
                                    : Words{"JSON.GET", key, object.empty() ? "." : object});
 }
 
-Command CommandMix::door_write() {
+Command CommandMix::redis_write() {
   const std::uint64_t dice = random_.below(342);
   if (dice >= 318) {
     return set_bit();
@@ -465,7 +465,7 @@ Command CommandMix::door_write() {
   return redis_command(Words{one_of({"FLUSHDB", "FLUSHALL"})});
 }
 
-Command CommandMix::door_read() {
+Command CommandMix::redis_read() {
   switch (random_.below(23)) {
     case 21:
     case 22:

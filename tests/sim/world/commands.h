@@ -21,13 +21,13 @@ class CommandMix {
   };
   CommandMix(Random& random, Taste taste) : random_(random), taste_(taste) {}
 
-  // -- the native door --
+  // -- the native port --
   [[nodiscard]] wire::Command write() { return to_taste(any_write()); }
   [[nodiscard]] wire::Command read() { return to_taste(any_read()); }
   [[nodiscard]] wire::Command special();  // must be the only command of its request
-  // -- the Redis door --
-  [[nodiscard]] wire::Command door_write();
-  [[nodiscard]] wire::Command door_read();
+  // -- the Redis port --
+  [[nodiscard]] wire::Command redis_write();
+  [[nodiscard]] wire::Command redis_read();
   [[nodiscard]] bool has_documents() const { return taste_.documents; }
   [[nodiscard]] wire::Command on_document();
 

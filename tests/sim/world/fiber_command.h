@@ -22,7 +22,7 @@ class FiberCommand : public resp::LongCommand, private replica::Yielder {
   ~FiberCommand() override;
 
   bool take_turn() override;
-  [[nodiscard]] bool rests() const override { return true; }  // the door schedules the turns
+  [[nodiscard]] bool rests() const override { return true; }  // the port schedules the turns
   [[nodiscard]] std::uint64_t busy_us() const override { return 0; }
 
  private:

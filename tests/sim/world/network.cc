@@ -155,7 +155,7 @@ void SimNetwork::transmit(std::size_t connection, std::size_t from, Packet packe
   });
 }
 
-// The receiver hears of a long frame once a second, as it does from the peer door.
+// The receiver hears of a long frame once a second, as it does from the peer port.
 std::uint64_t SimNetwork::departure_us(std::size_t connection, std::size_t from,
                                        std::size_t bytes) {
   if (weather.bytes_per_second == 0) {

@@ -48,20 +48,17 @@ Words as_script(const std::vector<wire::Command>& commands) {
 
 // Redis errors differ by text, but the checkers compare their meaning.
 wire::Error error_of(std::string_view text) {
-  const auto sends = [&](std::string_view part) {
-    return text.find(part) != std::string_view::npos;
-  };
+  const auto has = [&](std::string_view part) { return text.find(part) != std::string_view::npos; };
   // BUSY: a script has taken turns for five seconds (seed 3118).
   const bool is_later = text.starts_with("NOSCRIPT") || text.starts_with("BUSY ");
-  const ErrorCode code = text.starts_with("WRONGTYPE")           ? ErrorCode::wrong_type
-                         : text.starts_with("LOADING")           ? ErrorCode::not_ready
-                         : is_later                              ? ErrorCode::busy
-                         : sends("disk is nearly full")          ? ErrorCode::no_space
-                         : sends("work once every member knows") ? ErrorCode::refused
-                         : sends("would overflow")               ? ErrorCode::overflow
-                         : sends("not an integer") || sends("not a number")
-                             ? ErrorCode::not_a_number
-                             : ErrorCode::bad_request;
+  const ErrorCode code = text.starts_with("WRONGTYPE")                  ? ErrorCode::wrong_type
+                         : text.starts_with("LOADING")                  ? ErrorCode::not_ready
+                         : is_later                                     ? ErrorCode::busy
+                         : has("disk is nearly full")                   ? ErrorCode::no_space
+                         : has("work once every member knows")          ? ErrorCode::refused
+                         : has("would overflow")                        ? ErrorCode::overflow
+                         : has("not an integer") || has("not a number") ? ErrorCode::not_a_number
+                                                                        : ErrorCode::bad_request;
   return {code, std::string(text)};
 }
 
@@ -191,29 +188,29 @@ void sort_reply(const Words& words, Result& result) {
 // that other clients do much in between.
 class RedisPort::LongCommand final : public FiberCommand {
  public:
-  LongCommand(RedisPort& door, CommandFn work, Clock clock, const Pace& pace)
+  LongCommand(RedisPort& port, CommandFn work, Clock clock, const Pace& pace)
       : FiberCommand(std::move(work), std::move(clock), pace,
-                     [&door, max = door.in_turns_->is_steady ? 4 : door.random_.between(2, 40)] {
-                       return static_cast<std::size_t>(door.random_.between(1, max));
+                     [&port, max = port.in_turns_->is_steady ? 4 : port.random_.between(2, 40)] {
+                       return static_cast<std::size_t>(port.random_.between(1, max));
                      }),
-        door_(door),
-        run_(door.begin_long()),
-        pause_us_(longest_pause_us(door.random_)) {
+        port_(port),
+        run_(port.begin_long()),
+        pause_us_(longest_pause_us(port.random_)) {
     wait();
   }
 
   bool take_turn() override {
-    const replica::Now now = door_.shell_.now();
+    const replica::Now now = port_.shell_.now();
     if (now.monotonic_us < due_us_) {
       return false;
     }
-    run_->before = door_.own();
-    run_->times.push_back({door_.replica_.expiry_ms(now), door_.replica_.deadline_offsets()});
+    run_->before = port_.own();
+    run_->times.push_back({port_.replica_.expiry_ms(now), port_.replica_.deadline_offsets()});
     const bool ended = FiberCommand::take_turn();
     run_->ended = ended;
     const bool is_its_answers = ended && run_->parts == 0 && !run_->abandoned;
-    if (door_.own() > run_->before && !is_its_answers) {
-      door_.wrote_part(run_);
+    if (port_.own() > run_->before && !is_its_answers) {
+      port_.wrote_part(run_);
     }
     if (!ended) {
       wait();
@@ -226,14 +223,14 @@ class RedisPort::LongCommand final : public FiberCommand {
     return random.chance(0.5) ? 4 * ms : random.chance(0.5) ? 150 * ms : 1'500 * ms;
   }
   void wait() {
-    const std::uint64_t max_us = std::min(pause_us_, door_.in_turns_->longest_pause_us);
-    const std::uint64_t delay_us = door_.in_turns_->is_steady ? door_.in_turns_->longest_pause_us
-                                                              : door_.random_.between(200, max_us);
-    due_us_ = door_.shell_.now().monotonic_us + delay_us;
-    door_.shell_.wake(delay_us);
+    const std::uint64_t max_us = std::min(pause_us_, port_.in_turns_->longest_pause_us);
+    const std::uint64_t delay_us = port_.in_turns_->is_steady ? port_.in_turns_->longest_pause_us
+                                                              : port_.random_.between(200, max_us);
+    due_us_ = port_.shell_.now().monotonic_us + delay_us;
+    port_.shell_.wake(delay_us);
   }
 
-  RedisPort& door_;
+  RedisPort& port_;
   std::shared_ptr<LongRun> run_;
   std::uint64_t pause_us_;
   std::uint64_t due_us_ = 0;
@@ -241,60 +238,60 @@ class RedisPort::LongCommand final : public FiberCommand {
 
 class RedisPort::Node final : public resp::Backend {
  public:
-  explicit Node(RedisPort& door) : door_(door), server_(*this, options(door)) {}
+  explicit Node(RedisPort& port) : port_(port), server_(*this, options(port)) {}
 
   [[nodiscard]] resp::Server& server() { return server_; }
 
-  [[nodiscard]] replica::Replica& replica() override { return door_.replica_; }
-  [[nodiscard]] replica::Now now() const override { return door_.shell_.now(); }
+  [[nodiscard]] replica::Replica& replica() override { return port_.replica_; }
+  [[nodiscard]] replica::Now now() const override { return port_.shell_.now(); }
   // `bytes` is 0 if a session has written output outside of a command.
   void want_tick(std::size_t bytes) override {
     if (bytes == 0) {
       (void)server_
           .take_sessions_to_flush();  // otherwise the server would not report its next output
-      door_.look();
+      port_.look();
     }
   }
   void fetch(std::vector<std::string>, std::function<void()> done) override {
-    const std::uint64_t delay_us = door_.random_.between(50, 20 * ms);
-    fetches_.emplace(door_.shell_.now().monotonic_us + delay_us, std::move(done));
-    door_.shell_.wake(delay_us);
+    const std::uint64_t delay_us = port_.random_.between(50, 20 * ms);
+    fetches_.emplace(port_.shell_.now().monotonic_us + delay_us, std::move(done));
+    port_.shell_.wake(delay_us);
   }
   void end_fetches() {
-    while (!fetches_.empty() && fetches_.begin()->first <= door_.shell_.now().monotonic_us) {
+    while (!fetches_.empty() && fetches_.begin()->first <= port_.shell_.now().monotonic_us) {
       const auto done = fetches_.extract(fetches_.begin());
       done.mapped()();
     }
   }
   void wake_by(std::uint64_t monotonic_us) override {
-    const std::uint64_t now_us = door_.shell_.now().monotonic_us;
+    const std::uint64_t now_us = port_.shell_.now().monotonic_us;
     if (wake_us_ <= now_us || monotonic_us < wake_us_) {
       wake_us_ = std::max(monotonic_us, now_us + 1);
-      door_.shell_.wake(wake_us_ - now_us);
+      port_.shell_.wake(wake_us_ - now_us);
     }
   }
-  [[nodiscard]] bool tick_is_full() const override { return door_.replica_.tick_full(); }
-  [[nodiscard]] std::uint64_t random() override { return door_.random_.next(); }
+  [[nodiscard]] bool tick_is_full() const override { return port_.replica_.tick_full(); }
+  [[nodiscard]] std::uint64_t random() override { return port_.random_.next(); }
   [[nodiscard]] resp::NodeFacts facts() const override { return {}; }
   void log_line(bool, std::string_view) override {}
   Expected<void> change(const NewOptions&) override { return {}; }
   void shut_down() override {}
 
  private:
-  static resp::Options options(RedisPort& door) {
+  static resp::Options options(RedisPort& port) {
     resp::Options options;
-    if (door.in_turns_) {
-      options.long_cells = door.in_turns_->long_cells;
-      options.pace.ops_per_part = door.in_turns_->ops_per_part;
-      options.start_long = [&door](resp::LongCommand::CommandFn work,
+    if (port.in_turns_) {
+      options.long_cells = port.in_turns_->long_cells;
+      options.pace.ops_per_part = port.in_turns_->ops_per_part;
+      options.start_long = [&port](resp::LongCommand::CommandFn work,
                                    resp::LongCommand::Clock clock, resp::LongCommand::Pace pace) {
-        return std::make_unique<LongCommand>(door, std::move(work), std::move(clock), pace);
+        return std::make_unique<LongCommand>(port, std::move(work), std::move(clock), pace);
       };
     }
     return options;
   }
 
-  RedisPort& door_;
+  RedisPort& port_;
   resp::Server server_;
   std::multimap<std::uint64_t, std::function<void()>> fetches_;  // by the time when they end
   std::uint64_t wake_us_ = 0;                                    // the earliest requested time

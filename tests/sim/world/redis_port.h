@@ -1,4 +1,4 @@
-// The Redis door of a simulated node. It runs the shipping sessions and commands, without sockets.
+// The Redis port of a simulated node. It runs the shipping sessions and commands, without sockets.
 #pragma once
 
 #include <cstddef>
@@ -58,7 +58,7 @@ class RedisPort {
     std::function<replica::Now()> now;
     std::function<void(std::uint64_t delay_us)> wake;  // calls `resume` after this time
   };
-  // `in_turns` must outlive the door. If it is empty, no command runs cooperatively.
+  // `in_turns` must outlive the port. If it is empty, no command runs cooperatively.
   RedisPort(replica::Replica& replica, Shell shell, const std::optional<InTurns>& in_turns,
             std::uint64_t seed);
   ~RedisPort();
@@ -79,7 +79,7 @@ class RedisPort {
   [[nodiscard]] bool works_for(replica::RequestId id) const;
 
  private:
-  class Node;  // the node as the door sees it
+  class Node;  // the node as the port sees it
   class LongCommand;
   struct Connection;
   struct PendingRequest {

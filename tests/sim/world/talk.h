@@ -13,7 +13,7 @@
 
 namespace starling::sim {
 
-// Acts for the Redis door: clients that subscribe, publish and leave at random.
+// Acts for the Redis port: clients that subscribe, publish and leave at random.
 class Talk {
  public:
   explicit Talk(std::uint64_t seed) : random_(~seed) {}
