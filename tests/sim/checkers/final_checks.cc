@@ -264,9 +264,9 @@ class FinalChecks {
     const auto native = [&](CommandCode code) {
       reads[0].push_back({code, key.db, std::string(key.key), {}, 0});
     };
-    std::vector<Command>& redis = reads.at(1 + key.db);
+    std::vector<Command>& redis_reads = reads.at(1 + key.db);
     const auto redis = [&](const char* name) {
-      redis.push_back(redis_command(std::string(name) + " " + std::string(key.key), key.db));
+      redis_reads.push_back(redis_command(std::string(name) + " " + std::string(key.key), key.db));
     };
     redis("PEXPIRETIME");
     if (type == wire::Result("string")) {
@@ -288,7 +288,7 @@ class FinalChecks {
       redis("JSON.GET");
     } else if (type == wire::Result("zset")) {
       redis("ZCARD");
-      redis.push_back(
+      redis_reads.push_back(
           redis_command(Words{"ZRANGE", std::string(key.key), "0", "-1", "WITHSCORES"}, key.db));
     } else {
       native(CommandCode::mv_get);

@@ -326,6 +326,9 @@ std::vector<resp::Reply> RedisPort::ask_at_once(const std::vector<Words>& reads)
     put_request(requests, words);
   }
   session.received(requests);
+  while (session.blocked().reason() == resp::BlockReason::disk_read) {
+    session.resume();  // the simulated cache does not depend on the fetch
+  }
   std::vector<resp::Reply> replies;
   resp::ReplyParser parser;
   for (std::string_view output = session.output(); auto reply = parser.parse(output);) {
