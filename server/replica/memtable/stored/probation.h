@@ -1,6 +1,7 @@
 // Keeps a sweep over cold keys from evicting the hot ones.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -31,8 +32,10 @@ class Probation {
 
   std::deque<Object> queue_;
   std::size_t object_bytes_ = 0;
-  // A tag of the latest key hash for each slot; 0: none.
-  std::vector<std::uint16_t> history_;
+  // Tags of the key hashes of recent first reads; 0: none.
+  using Bucket = std::array<std::uint16_t, 4>;
+  std::vector<Bucket> history_;
+  std::size_t first_reads_ = 0;
   std::size_t bytes_ = 0;
 };
 
