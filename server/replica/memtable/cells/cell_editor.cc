@@ -187,6 +187,9 @@ CellEditor::Position CellEditor::split(Position at, const NewCell& cell) {
   const Page& page = cells_.page(at.page);
   const std::size_t size = page.size();
   if (at.slot == size && has_position(cell.name.kind())) {
+    if (is_oversized(page, page.used())) {  // its slots are used up
+      set_page(at.page, page.copy(page.used()));
+    }
     update_leaf(at.page);
     add_page(at.page + 1, Page::make(Page::max_base, base_for(cell)));
     return {at.page + 1, 0};
