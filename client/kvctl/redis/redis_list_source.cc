@@ -114,7 +114,7 @@ RedisSource::Done RedisSource::list_by_dump(Key& key) {
     return passed.has_value();
   };
   const auto leave_out = [this](const std::string& kind, const std::string& name) {
-    left_out_.note(kind, name);
+    left_out_.note_skipped(kind, name);
   };
   if (passed && dump->kind == RedisReply::Kind::text &&
       !rdb::read_payload(dump->text, head, take, leave_out)) {

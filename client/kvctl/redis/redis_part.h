@@ -28,33 +28,38 @@ class LeftOut {
   struct Kind {
     std::uint64_t count = 0;
     std::vector<std::string> examples;
+    bool is_unwritten = false;
   };
-  // True for a key or an element that the node did not get. False for a detail such as a TTL, for a
-  // message, and for a change of a key that has expired here.
-  [[nodiscard]] static bool is_unwritten(std::string_view what) {
-    if (what.contains("refused by the node")) {
-      return !what.contains("PUBLISH, ") && !what.ends_with("no such key");
-    }
-    return what.contains("value of the type") || what.contains("value of the module") ||
-           what.starts_with("JSON document in version") || what.starts_with("in database ") ||
-           what.starts_with("refusal in an earlier run");
-  }
+  // A detail such as a TTL, a message, or a change of a key that has expired here.
   void note(const std::string& what, const std::string& key, std::uint64_t count = 1) {
-    const std::size_t max_examples = is_unwritten(what) ? 1000 : 3;
+    constexpr std::size_t max_examples = 3;
+    constexpr std::size_t max_unwritten_examples = 1000;
     Kind& kind = kinds_[what];
     kind.count += count;
-    if (kind.examples.size() < max_examples && !key.empty() &&
-        std::ranges::find(kind.examples, key) == kind.examples.end()) {
+    if (kind.examples.size() < (kind.is_unwritten ? max_unwritten_examples : max_examples) &&
+        !key.empty() && std::ranges::find(kind.examples, key) == kind.examples.end()) {
       kind.examples.push_back(key);
     }
   }
+  // A key, an element or a change that the node did not get. The import then ends with exit code 7.
+  void note_unwritten(const std::string& what, const std::string& key, std::uint64_t count = 1) {
+    kinds_[what].is_unwritten = true;
+    note(what, key, count);
+  }
+  // Data that rdb::ValueReader has skipped.
+  void note_skipped(const std::string& what, const std::string& key) {
+    what == rdb::memory_of_producers ? note(what, key) : note_unwritten(what, key);
+  }
   void add(const LeftOut& other) {
     for (const auto& [what, kind] : other.kinds_) {
-      note(what, {}, kind.count);
+      kind.is_unwritten ? note_unwritten(what, {}, kind.count) : note(what, {}, kind.count);
       for (const std::string& key : kind.examples) {
         note(what, key, 0);
       }
     }
+  }
+  [[nodiscard]] bool has_unwritten() const {
+    return std::ranges::any_of(kinds_, [](const auto& kind) { return kind.second.is_unwritten; });
   }
   [[nodiscard]] const std::map<std::string, Kind>& kinds() const { return kinds_; }
   [[nodiscard]] std::uint64_t count() const {

@@ -196,7 +196,7 @@ RedisSource::Done RedisSource::page(std::span<const std::string> names) {
       return std::unexpected("\"" + name + "\": " + (type.is_error() ? type : ends).text);
     }
     if (known(type.text) == nullptr) {
-      left_out_.note("value of the type " + type.text, name);
+      left_out_.note_unwritten("value of the type " + type.text, name);
       continue;
     }
     Key& key = keys.emplace_back(Key{.name = name, .type = type.text, .expires_at_ms = {}});
@@ -340,7 +340,7 @@ RedisSource::Done RedisSource::add_field_deadlines(std::span<RedisPart*> hashes)
     if (reply.is_error("NOPERM")) {
       left_out_.note(
           "deadlines that the fields of a hash may have (the fields stay); the user needs the "
-          "right +hpexpiretime",
+          "permission +hpexpiretime",
           hash->key);
       continue;
     }

@@ -173,9 +173,9 @@ RedisTarget::Done RedisTarget::write(const ImportLine& line, std::int64_t asked_
   }
   const auto selected = TRY(select(fill.db));
   if (!selected) {
-    left_out_.note(fmt::format("in database {}, which {} does not have", fill.db,
-                               cluster_ ? "a cluster" : "that Redis"),
-                   fill.key, is_new ? 1 : 0);
+    left_out_.note_unwritten(fmt::format("in database {}, which {} does not have", fill.db,
+                                         cluster_ ? "a cluster" : "that Redis"),
+                             fill.key, is_new ? 1 : 0);
     last_ = {fill.db, fill.key};
     return {};
   }

@@ -214,8 +214,11 @@ Applied BatchSender::skip(const Unit& unit, const Error& refusal) {
   const Command& command = unit.commands.front();
   const std::string name = command.code == CommandCode::redis ? command.args.front() : "DEL";
   const std::string& key = first_key_of(command);
-  context_.left_out.note(fmt::format("{}, refused by the node: {}", name, refusal.message),
-                         key.substr(0, 200));
+  const std::string what = fmt::format("{}, refused by the node: {}", name, refusal.message);
+  // A message is no data, and a key that is missing has expired here first.
+  const bool is_detail = name.ends_with("PUBLISH") || refusal.message.ends_with("no such key");
+  is_detail ? context_.left_out.note(what, key.substr(0, 200))
+            : context_.left_out.note_unwritten(what, key.substr(0, 200));
   if (name != "SET" && name != "MSET") {
     return {};
   }

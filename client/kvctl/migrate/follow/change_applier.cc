@@ -76,7 +76,7 @@ Applied ChangeApplier::dispatch(migration::Args args) {
           import_failure("import: a change of KeyDB (RREPLAY) has an unknown format",
                          "stop the writers, and import a dump or without --follow"));
     case ChangeKind::script:
-      context_.left_out.note(
+      context_.left_out.note_unwritten(
           "script, which a server before Redis 5 passes on instead of its effects", "");
       break;
     case ChangeKind::definition:
@@ -140,7 +140,7 @@ migration::LeftOut ChangeApplier::left_out() const {
   migration::LeftOut all = context_.left_out;
   all.add(libraries_.left_out());
   for (const std::string& key : unknown) {
-    all.note("key whose value depends on keys that are left out", key);
+    all.note_unwritten("key whose value depends on keys that are left out", key);
   }
   return all;
 }

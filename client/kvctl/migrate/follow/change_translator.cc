@@ -99,7 +99,7 @@ void ChangeTranslator::report_unreachable(const migration::Args& args, const Use
   }
   for (const KeyUse& use : uses) {
     if (use.kind != KeyUse::Kind::reads && context_.selection.wants(use.db, args[use.word])) {
-      context_.left_out.note(
+      context_.left_out.note_unwritten(
           fmt::format("change in database {0}, which is not there; --db {0}:0 brings it to "
                       "database 0",
                       use.db),
@@ -112,12 +112,13 @@ void ChangeTranslator::report_unreachable(const migration::Args& args, const Use
 Applied ChangeTranslator::translate_plain(std::uint32_t db, migration::Args args, Uses uses) {
   if (const std::string opaque = name_if_opaque(args); !opaque.empty()) {
     if (!context_.options.read) {
-      context_.left_out.note(opaque + ", whose result only a running source can tell", args[1]);
+      context_.left_out.note_unwritten(opaque + ", whose result only a running source can tell",
+                                       args[1]);
     }
     return refetcher_.replace(args, uses);
   }
   if (const auto kind = migration::foreign_kind_of_change(args.front()); !kind.empty()) {
-    context_.left_out.note(std::string(kind), args[uses.front().word]);
+    context_.left_out.note_unwritten(std::string(kind), args[uses.front().word]);
     return {};
   }
   if (!std::ranges::all_of(
@@ -227,7 +228,7 @@ Applied ChangeTranslator::write_effects(std::uint32_t db, const migration::Args&
   if (context_.options.is_strict || !is_about_data(effects.error())) {
     return resume_.failure(effects.error(), &command);
   }
-  context_.left_out.note(
+  context_.left_out.note_unwritten(
       fmt::format("{}, refused by the node: {}", args.front(), effects.error().message),
       first_key_of(command));
   return {};

@@ -84,7 +84,7 @@ std::expected<bool, Failure> KeyRefetcher::refetch_if_permitted(const KeyUse& us
   if (!done.error().is_denied) {
     return std::unexpected(done.error().failure);
   }
-  context_.left_out.note(
+  context_.left_out.note_unwritten(
       std::string(why) +
           "; to read it again, the user needs the permissions +select +dump +pttl +multi +exec",
       key);

@@ -98,7 +98,7 @@ std::expected<Summary, Failure> load_dump(const Invocation& call, const ImportOp
   left_out.add(intake.left_out());
   left_out.add(loader.left_out());
   if (journal.refused_earlier() > 0) {
-    left_out.note(refused_earlier, "", journal.refused_earlier());
+    left_out.note_unwritten(refused_earlier, "", journal.refused_earlier());
   }
   return Summary{.done = options.loader.is_dry ? "would import" : "imported",
                  .keys = loader.keys() - loader.refused_keys(),

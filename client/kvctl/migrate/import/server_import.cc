@@ -195,7 +195,7 @@ class ServerImport {
     left_out.add(intake.left_out());
     left_out.add(loader.left_out());
     if (resumes_ && journal.refused_earlier() > 0) {
-      left_out.note(refused_earlier, "", journal.refused_earlier());
+      left_out.note_unwritten(refused_earlier, "", journal.refused_earlier());
     }
     migration::note_lost_master(redis_, left_out);
     const auto there = keys_there();

@@ -107,7 +107,7 @@ void FunctionLibraries::send(const std::vector<std::string_view>& words,
     }
   }
   if (!problem.empty()) {
-    left_out_.note("function library, refused by the node: " + problem, library);
+    left_out_.note_unwritten("function library, refused by the node: " + problem, library);
   }
 }
 

@@ -182,10 +182,11 @@ bool Intake::take(migration::RedisPart part) {
   const auto target = selection_.target(part.db);
   if (!target) {
     if (part.first) {
-      left_out_.note(fmt::format("in database {}, which is not there; --db {}:0 brings it to "
-                                 "database 0",
-                                 part.db, part.db),
-                     part.key);
+      left_out_.note_unwritten(
+          fmt::format("in database {}, which is not there; --db {}:0 brings it to "
+                      "database 0",
+                      part.db, part.db),
+          part.key);
     }
     return true;
   }
@@ -235,10 +236,7 @@ int report(const Globals& globals, const ImportOptions& options, const Summary& 
 }
 
 int exit_after(const Globals& globals, const migration::LeftOut& left_out) {
-  const auto is_unwritten = [](const auto& kind) {
-    return migration::LeftOut::is_unwritten(kind.first);
-  };
-  if (std::ranges::none_of(left_out.kinds(), is_unwritten)) {
+  if (!left_out.has_unwritten()) {
     return exit_ok;
   }
   if (globals.json) {  // which has only the numbers

@@ -327,7 +327,7 @@ void KeyLoader::load_apart(std::vector<Command> commands) {
     const std::uint64_t name = migration::hash_of(next->db, key);
     if (!load_key({std::move_iterator(next), std::move_iterator(end)}) && !failure_ &&
         refused_.insert(name).second) {  // a large key comes in several batches
-      left_out_.note("refused by the node: " + reason_, key.substr(0, 200));
+      left_out_.note_unwritten("refused by the node: " + reason_, key.substr(0, 200));
     }
     next = end;
   }
@@ -354,7 +354,8 @@ bool KeyLoader::load_key(std::vector<Command> commands) {
     }
   }
   if (has_value && refused_items_ > 0) {
-    left_out_.note("part of a value, refused by the node: " + reason_, key, refused_items_);
+    left_out_.note_unwritten("part of a value, refused by the node: " + reason_, key,
+                             refused_items_);
   }
   return has_value;
 }

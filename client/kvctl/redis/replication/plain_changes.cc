@@ -258,7 +258,7 @@ std::optional<std::vector<Args>> commands_of_restore(const Args& words, std::int
     return true;
   };
   const auto leave_out = [&left_out](const std::string& kind, const std::string& key) {
-    left_out.note(kind, key);
+    left_out.note_skipped(kind, key);
   };
   if (!rdb::read_payload(words[3], {.key = words[1]}, take, leave_out)) {
     return std::nullopt;

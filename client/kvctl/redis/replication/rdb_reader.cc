@@ -43,9 +43,12 @@ class DumpReader {
     if (auto wrong = header(); !wrong.empty()) {
       return errors::corrupt(std::move(wrong));
     }
-    rdb::ValueReader values(
-        in_, summary_.version, options_.now_ms, take_,
-        [this](const std::string& kind, const std::string& key) { leave_out(kind, key); });
+    rdb::ValueReader values(in_, summary_.version, options_.now_ms, take_,
+                            [this](const std::string& kind, const std::string& key) {
+                              if (is_wanted()) {
+                                summary_.left_out.note_skipped(kind, key);
+                              }
+                            });
     while (in_.good() && !ended_ && !values.enough()) {
       item(values);
     }
@@ -163,8 +166,11 @@ class DumpReader {
     is_hash_ = std::ranges::find(hashes, type) != std::end(hashes);
   }
 
+  [[nodiscard]] bool is_wanted() const {
+    return !options_.is_wanted || options_.is_wanted(part_.db, part_.key);
+  }
   void leave_out(const std::string& what, const std::string& key) {
-    if (!options_.is_wanted || options_.is_wanted(part_.db, part_.key)) {
+    if (is_wanted()) {
       summary_.left_out.note(what, key);
     }
   }

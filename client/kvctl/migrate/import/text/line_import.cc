@@ -374,8 +374,8 @@ class Import {
         repeated_ += reply->repeated ? 1 : 0;
       } else if (is_about_data(reply.error())) {
         ++refused_;
-        left_out_.note("refused by the node: " + reply.error().message,
-                       example(line, commands.front().key));
+        left_out_.note_unwritten("refused by the node: " + reply.error().message,
+                                 example(line, commands.front().key));
       } else {
         Failure failure = describe(reply.error(), "import", where);
         failure.what = fmt::format("import: line {}: {}", line, reply.error().message);
