@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <openssl/evp.h>
+#include <openssl/kdf.h>
 #include <openssl/rand.h>
 
 #include "common/check.h"
@@ -25,6 +26,27 @@ std::string digits_of(std::span<const unsigned char> bytes) {
 void must_succeed(bool done) { STARLING_CHECK(done); }
 
 }  // namespace
+
+Expected<void> check_algorithms() {
+  const auto has_digest = [](const char* name) {
+    EVP_MD* const digest = EVP_MD_fetch(nullptr, name, nullptr);
+    EVP_MD_free(digest);
+    return digest != nullptr;
+  };
+  EVP_KDF* const scrypt = EVP_KDF_fetch(nullptr, "SCRYPT", nullptr);
+  EVP_KDF_free(scrypt);
+  const char* const missing = !has_digest("SHA1")     ? "SHA-1"
+                              : !has_digest("SHA256") ? "SHA-256"
+                              : scrypt == nullptr     ? "scrypt"
+                              : RAND_status() != 1    ? "random numbers"
+                                                      : nullptr;
+  if (missing != nullptr) {
+    return errors::unavailable(std::string("OpenSSL offers no ") + missing +
+                               ", which scripts and passwords need; set OPENSSL_CONF to a file "
+                               "that allows the default provider, such as /dev/null");
+  }
+  return {};
+}
 
 std::string sha256_digits(std::string_view text) {
   std::array<unsigned char, hash_bytes> hash{};

@@ -5,7 +5,13 @@
 #include <string>
 #include <string_view>
 
+#include "common/error.h"
+
 namespace starling::tls {
+
+// Fails if the configuration of OpenSSL disables an algorithm of passwords or scripts. The
+// functions below require them.
+[[nodiscard]] Expected<void> check_algorithms();
 
 // Salts and keys are texts of lower-case hexadecimal digits.
 

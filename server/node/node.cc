@@ -7,6 +7,7 @@
 
 #include <asio/steady_timer.hpp>
 
+#include "common/tls/password.h"
 #include "common/try.h"
 #include "server/node/admin_client.h"
 #include "server/node/config_reloader.h"
@@ -224,6 +225,7 @@ Node::Node(std::unique_ptr<NodeResources> resources)
 Node::~Node() = default;
 
 Expected<std::unique_ptr<Node>> Node::open(Config config, Log& log) {
+  TRY(tls::check_algorithms());
   auto resources = std::make_unique<NodeResources>(std::move(config), log);
   TRY(resources->open());
   return std::unique_ptr<Node>(new Node(std::move(resources)));
