@@ -332,7 +332,7 @@ std::optional<Request> request(const Call& call) {
     call.reply.error("ERR Invalid command specified");
     return std::nullopt;
   }
-  if (!takes_keys(*parsed.info)) {
+  if (!takes_keys(*parsed.info) || parsed.info->keys.flags == "not_key") {
     call.reply.error("ERR The command has no key arguments");
     return std::nullopt;
   }

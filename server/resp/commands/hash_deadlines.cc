@@ -343,8 +343,9 @@ void hsetex(Call& call) {
   call.notify(*object, EventClass::hash, "hset");
   if (deleted) {
     object->settle(ObjectType::hash);
-  } else if (options->at) {
-    call.notify(*object, EventClass::hash, "hexpire");
+  }
+  if (options->at) {
+    call.notify(*object, EventClass::hash, deleted ? "hdel" : "hexpire");
   }
   call.reply.integer(1);
 }

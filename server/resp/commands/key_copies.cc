@@ -15,6 +15,7 @@
 #include "server/replica/objects/types/remove_wins.h"
 #include "server/replica/objects/types/stream.h"
 #include "server/resp/commands/families.h"
+#include "server/resp/events/key_events.h"
 #include "server/resp/server.h"
 #include "server/resp/values/elements.h"
 
@@ -208,6 +209,13 @@ std::optional<std::uint8_t> database(const Call& call, std::size_t argument) {
 
 constexpr std::string_view same_objects = "ERR source and destination objects are the same";
 
+Object target_in(const Call& call, std::uint8_t db, std::string_view key) {
+  if (call.events != nullptr) {
+    call.events->note_state({db, key});
+  }
+  return {*call.tx, {db, key}};
+}
+
 void copy(Call& call) {
   std::uint8_t db = call.db;
   bool replace = false;
@@ -234,7 +242,7 @@ void copy(Call& call) {
     call.reply.integer(0);
     return;
   }
-  Object to(*call.tx, {db, call[2]});
+  Object to = target_in(call, db, call[2]);
   if (to.exists() && !replace) {
     call.reply.integer(0);
     return;
@@ -255,7 +263,7 @@ void move(Call& call) {
     return;
   }
   Object from = call.object(call[1]);
-  Object to(*call.tx, {*db, call[1]});
+  Object to = target_in(call, *db, call[1]);
   if (!from.exists() || to.exists()) {
     call.reply.integer(0);
     return;

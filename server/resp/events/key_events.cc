@@ -148,11 +148,14 @@ std::string KeyEvents::classes() const {
 
 CommandEvents::CommandEvents(const Call& call) : tx_(*call.tx), first_op_(tx_.op_count()) {
   for (const std::size_t place : key_positions(call.info, call.args)) {
-    const Object object(tx_, {call.db, call[place]}, Object::Fields::named);
-    const ObjectKey& key = object.key();
-    before_.try_emplace(key, KeyBefore{object.exists(), object.expired() && !tx_.is_evicted(key),
-                                       tx_.has_hidden(key)});
+    note_state({call.db, call[place]});
   }
+}
+
+void CommandEvents::note_state(const ObjectKey& key) {
+  const Object object(tx_, key, Object::Fields::named);
+  before_.try_emplace(key, KeyBefore{object.exists(), object.expired() && !tx_.is_evicted(key),
+                                     tx_.has_hidden(key)});
 }
 
 void CommandEvents::finish(std::vector<KeyEvent>& out) const {

@@ -29,6 +29,8 @@ class CommandEvents {
  public:
   explicit CommandEvents(const Call& call);  // before the handler runs
 
+  // For a key in another database, before the handler writes it.
+  void note_state(const ObjectKey& key);
   void add(KeyEvent event) { emitted_.push_back(std::move(event)); }
   // After the handler has run. Appends its events to `out`, each at most once.
   void finish(std::vector<KeyEvent>& out) const;
