@@ -1,4 +1,4 @@
-// The inputs and effects of the replica core. The core does no I/O: the shell (server/driver) or
+// The inputs and effects of the replica core. The core does no I/O: the shell (server/runtime) or
 // the simulator passes inputs to it and performs its effects.
 #pragma once
 

@@ -15,7 +15,7 @@ namespace starling::resp {
 // would stop the main thread for a second. So it runs on a stack of its own and takes turns with
 // the main thread: while one runs, the other stands still. The keys of the command are locked
 // meanwhile (KeyLocks), so its result is the same as without pauses. The shell supplies the stack
-// (server/turns).
+// (server/runtime).
 // Runs on: main thread.
 class LongCommand {
  public:

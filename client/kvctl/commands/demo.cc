@@ -324,7 +324,7 @@ LocalCluster::Done await_slot_map(const LocalNode& node, std::size_t nodes,
       return {};
     }
   }
-  return errors::unknown(fmt::format("node {} has not found all shards", node.name));
+  return errors::unavailable(fmt::format("node {} has not found all shards", node.name));
 }
 
 // The shards s1, s2, … have equal shares of the slots. Their members are s1a, s1b, …

@@ -32,7 +32,7 @@ struct NodeClock {
   double rate = 1.0;
 };
 
-// Does the work of the shell (server/driver): runs ticks, performs effects in order, syncs, runs
+// Does the work of the shell (server/runtime): runs ticks, performs effects in order, syncs, runs
 // jobs. A node can crash between any two steps. The judge sees all of them.
 class Cluster final : private Endpoints {
  public:

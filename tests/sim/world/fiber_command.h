@@ -13,8 +13,8 @@
 
 namespace starling::sim {
 
-// Replaces CommandThread (server/turns) in the simulator. It switches stacks instead of threads, so
-// that a run depends only on its seed. The length of a turn is a number of cells, not a time.
+// Replaces CommandThread (server/runtime) in the simulator. It switches stacks instead of threads,
+// so that a run depends only on its seed. The length of a turn is a number of cells, not a time.
 class FiberCommand : public resp::LongCommand, private replica::Yielder {
  public:
   // `cells` returns the number of cells for the next turn.
