@@ -53,7 +53,7 @@ StoreResult<void> CheckpointFile::open() {
 
 StoreResult<void> CheckpointFile::put(std::string_view key, std::string_view value) {
   TRY(accept(key, key.size() + value.size()));
-  changes_.note_put(key.size() + value.size());
+  changes_.note_put(key, value);
   return checked(writer_.Put(slice(key), slice(value)));
 }
 

@@ -46,7 +46,7 @@ class CheckpointFile final : public CheckpointWriter {
   std::string last_key_;
   std::uint64_t bytes_before_ = 0;  // in the other files
   std::uint64_t rows_ = 0;
-  RowChanges changes_;
+  RowChanges changes_{state_.large_rows_};
   std::size_t bytes_since_space_check_ = 0;
   bool position_written_ = false;
   Stage stage_ = Stage::writing;

@@ -14,9 +14,9 @@
 namespace starling {
 
 StoreResult<std::unique_ptr<FullCompaction>> FullCompaction::begin(rocksdb::DB& database,
-                                                                   CompactionRoom& room,
-                                                                   Goal goal) {
-  std::unique_ptr<FullCompaction> compaction(new FullCompaction(database, room, goal));
+                                                                   CompactionRoom& room, Goal goal,
+                                                                   double live_share) {
+  std::unique_ptr<FullCompaction> compaction(new FullCompaction(database, room, goal, live_share));
   try {
     compaction->result_ = std::async(std::launch::async, &FullCompaction::run, compaction.get());
   } catch (const std::system_error& error) {
@@ -123,7 +123,7 @@ StoreResult<void> FullCompaction::compact(const Range& range,
   const std::string doing = "compacting " + database_.GetName();
   std::uint64_t bytes = 0;
   for (const Table& table : tables_in(range)) {
-    bytes += table.size;
+    bytes += static_cast<std::uint64_t>(static_cast<double>(table.size) * live_share_);
   }
   if (!room_.can_spare(bytes)) {
     return std::unexpected(StoreError{

@@ -27,10 +27,12 @@ class FullCompaction {
     smallest_files,   // also writes all other tables again, and compresses with zstd
   };
 
-  // `database` and `room` are in use until there is a result.
+  // `database` and `room` are in use until there is a result. `live_share`: of the bytes of the
+  // tables, an estimate.
   [[nodiscard]] static StoreResult<std::unique_ptr<FullCompaction>> begin(rocksdb::DB& database,
                                                                           CompactionRoom& room,
-                                                                          Goal goal);
+                                                                          Goal goal,
+                                                                          double live_share = 1);
   // Ends the work and waits for that. The database can then only be closed.
   void cancel();
   // Empty while the compaction runs.
@@ -43,8 +45,8 @@ class FullCompaction {
     std::optional<std::string> last;  // inclusive; empty: up to the end
   };
 
-  FullCompaction(rocksdb::DB& database, CompactionRoom& room, Goal goal)
-      : database_(database), room_(room), goal_(goal) {}
+  FullCompaction(rocksdb::DB& database, CompactionRoom& room, Goal goal, double live_share)
+      : database_(database), room_(room), goal_(goal), live_share_(live_share) {}
 
   [[nodiscard]] StoreResult<void> run();
   [[nodiscard]] std::vector<Range> ranges() const;
@@ -58,6 +60,7 @@ class FullCompaction {
   rocksdb::DB& database_;
   CompactionRoom& room_;
   Goal goal_;
+  double live_share_;
   std::uint64_t last_old_table_ = 0;  // the highest file number at the start
   std::shared_future<StoreResult<void>> result_;
 };

@@ -356,14 +356,26 @@ std::optional<StoreResult<void>> StateDatabase::full_compaction_result() const {
   return full_compaction_ ? full_compaction_->result() : std::optional(StoreResult<void>());
 }
 
-// A failure leaves the rows to the usual compactions.
+// A failure, as for lack of room, doubles the pause before the next attempt, up to 17 minutes.
 void StateDatabase::reclaim_space() {
-  if (!full_compaction_result() || (reclamation_ && !reclamation_->result()) ||
-      !dead_bytes_->take_compaction_request(*database_)) {
+  constexpr unsigned max_doublings = 10;
+  const auto now = std::chrono::steady_clock::now();
+  if (const auto result = reclamation_ ? reclamation_->result() : std::nullopt) {
+    reclamation_.reset();
+    reclamation_failures_ = *result ? 0 : std::min(reclamation_failures_ + 1, max_doublings);
+    next_reclamation_ = now + std::chrono::seconds(1 << reclamation_failures_);
+    if (*result) {
+      dead_bytes_->clear();
+    }
+  }
+  if (reclamation_ || now < next_reclamation_ || !full_compaction_result()) {
     return;
   }
-  reclamation_ = FullCompaction::begin(*database_, *room_, FullCompaction::Goal::no_deleted_rows)
-                     .value_or(nullptr);
+  if (const auto live_share = dead_bytes_->live_share(*database_)) {
+    reclamation_ = FullCompaction::begin(*database_, *room_, FullCompaction::Goal::no_deleted_rows,
+                                         *live_share)
+                       .value_or(nullptr);
+  }
 }
 
 // ---------------------------------------------------------------- replacing the state

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <filesystem>
@@ -113,7 +114,10 @@ class StateDatabase : public StateReader {
   std::shared_ptr<DeadBytes> dead_bytes_ = std::make_shared<DeadBytes>(options_.block_cache);
   std::unique_ptr<rocksdb::Env> env_;
   std::unique_ptr<FullCompaction> full_compaction_;  // the latest one
-  std::unique_ptr<FullCompaction> reclamation_;      // the latest of `reclaim_space`
+  std::unique_ptr<FullCompaction> reclamation_;  // of `reclaim_space`, until it has seen the end
+  unsigned reclamation_failures_ = 0;            // in a row
+  std::chrono::steady_clock::time_point next_reclamation_;
+  LargeRows large_rows_;
   // Makes taking a snapshot and reading its log position atomic. An ingestion holds the mutex only
   // at its start and at its end.
   mutable std::mutex snapshot_mutex_;
