@@ -579,8 +579,10 @@ TEST_CASE("a sweep over cold keys leaves the hot ones in memory, and keys that b
       reads_for(first_hot, hot_keys);
     }
     CHECK(reads_for(first_hot, hot_keys) < hot_keys / 10);
-    CHECK(reads_for(2 * hot_keys, keys - 2 * hot_keys) > keys / 2);
-    CHECK(reads_for(first_hot, hot_keys) < hot_keys / 10);
+    for (const int swept : {keys - 2 * hot_keys, 3 * hot_keys, 3 * hot_keys}) {
+      CHECK(reads_for(2 * hot_keys, swept) > swept / 2);
+      CHECK(reads_for(first_hot, hot_keys) < hot_keys / 10);
+    }
   }
 }
 

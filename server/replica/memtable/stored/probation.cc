@@ -13,9 +13,17 @@ void Probation::note_read(std::uint64_t key_hash, std::size_t object_bytes, std:
     history_ = std::vector<Bucket>(buckets);
     bytes_ += history_.size() * sizeof(Bucket);
   }
-  const auto tag = static_cast<std::uint16_t>(key_hash | 1);
+  // An epoch lasts while a quarter of the tags are written. Without a max age, a sweep would find
+  // some tags of the sweep before.
+  constexpr unsigned epochs = 16;
+  constexpr unsigned max_age = 3;
+  const auto epoch = static_cast<unsigned>(first_reads_ / history_.size() % epochs);
+  const auto tag = static_cast<std::uint16_t>(key_hash * epochs | epochs | epoch);
+  const auto is_recent = [&](std::uint16_t known) {
+    return known / epochs == tag / epochs && (epoch - known) % epochs <= max_age;
+  };
   Bucket& bucket = history_[(key_hash >> 16) % history_.size()];
-  if (std::ranges::find(bucket, tag) == bucket.end()) {
+  if (std::ranges::none_of(bucket, is_recent)) {
     bucket[++first_reads_ % bucket.size()] = tag;
     queue_.push_back({key_hash, object_bytes});
     object_bytes_ += object_bytes;

@@ -32,7 +32,7 @@ class Probation {
 
   std::deque<Object> queue_;
   std::size_t object_bytes_ = 0;
-  // Tags of the key hashes of recent first reads; 0: none.
+  // A tag has bits of the key hash of a first read, and its epoch; 0: none.
   using Bucket = std::array<std::uint16_t, 4>;
   std::vector<Bucket> history_;
   std::size_t first_reads_ = 0;
