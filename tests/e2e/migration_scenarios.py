@@ -324,13 +324,25 @@ def scenario_chosen_keys_of_an_append_only_file(lab):
         here.mset({"other": "ours", "away": "ours", "gone": "ours", "user:u": "older"})
         folder = pathlib.Path(redis.directory) / "appendonlydir"
         said = a.kvctl("import", folder, "--keys", "user:*")
-        check_equal(said.returncode, 0, said.stderr)
+        check_equal(said.returncode, 7, said.stderr)
         check_contains(said.stderr, '2 × key whose value depends on keys that are left out: "user:u", "user:x"', "the reason")
         check_equal(sorted(here.keys()), [b"away", b"gone", b"other", b"user:m", b"user:s", b"user:v", b"user:w"], "keys")
         check_equal(here.mget("other", "away", "gone", "user:v"), [b"ours", b"ours", b"ours", b"new"], "values")
         check_equal(client(a.doors["resp"], db=3).smembers("user:c"), {b"b"}, "a copy in another database")
         said = a.kvctl("import", folder, "--db", "3:7")
         check_contains(said.stderr, '1 × key whose value depends on keys that are left out: "user:c"', "a copy from another database")
+
+
+def scenario_changes_that_are_left_out_fail_the_import(lab):
+    """an append-only file with a change that the node cannot take ends with exit code 7"""
+    a = lab.node("a")
+    path = lab.path / "changes.aof"
+    for lines in (["SELECT 20", "SET k 1"], ["BF.ADD k x"], ["GEOADD g 1 1 m", "GEOSEARCHSTORE k g BYPOLYGON 3 0 0 0 3 3 0"]):
+        commands = [line.encode().split() for line in ["SELECT 0", "SET a 1", *lines]]
+        path.write_bytes(b"".join(b"*%d\r\n" % len(c) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in c) for c in commands))
+        done = a.kvctl("import", path)
+        check_equal(done.returncode, 7, done.stderr)
+        check_contains(done.stderr, '"k"', "the key that is left out")
 
 
 def scenario_deadlines_stay_while_the_import_waits(lab):

@@ -368,3 +368,14 @@ def scenario_demo_with_tls(lab):
     done = subprocess.run([BIN / "kvctl", "demo", "--auto", "--tls"], capture_output=True, text=True, timeout=60, cwd=ROOT)
     check_equal(done.returncode, 0, f"kvctl demo --tls: {done.stdout[-500:]}{done.stderr}")
     check_contains(done.stdout, "KVCTL_TLS_CA=", "the demo names the files")
+
+
+def scenario_openssl_without_algorithms(lab):
+    """a node whose OpenSSL offers no hashes refuses to start, and names the remedy"""
+    settings = lab.path / "openssl.cnf"
+    settings.write_text("openssl_conf=init\n[init]\nalg_section=algorithms\n[algorithms]\ndefault_properties=fips=yes\n")
+    node = lab.prepare("a")
+    node.environment["OPENSSL_CONF"] = str(settings)
+    node.launch()
+    check_equal(node.process.wait(60), 1, "the exit code")
+    check_contains(node.log(), "set OPENSSL_CONF", "the message")

@@ -56,6 +56,7 @@ TEST_CASE("every command that COMMAND names can be asked about") {
 TEST_CASE("COMMAND GETKEYS finds the keys of a request") {
   TestServer redis;
   CHECK(redis.ask("COMMAND GETKEYS mset a 1 b 2") == "['a', 'b']");
+  CHECK(redis.ask("COMMAND GETKEYS spublish a b") == "-ERR The command has no key arguments");
   CHECK(redis.ask("COMMAND GETKEYS lcs a b") == "['a', 'b']");
   CHECK(redis.ask("COMMAND GETKEYS zunionstore d 1 a") == "['d', 'a']");
   CHECK(redis.ask("COMMAND GETKEYS zunionstore d 1x a") == "['a', 'd']");  // the same as in Redis

@@ -203,6 +203,21 @@ TEST_CASE("a key or a value that is spelled like an option does not change the e
   CHECK(events_of("SET absent v IFNE get") == Texts{"set"});
 }
 
+TEST_CASE("a write reports the data that has expired under it") {
+  Room room;
+  for (const char* line :
+       {"SELECT 1", "SET k old PX 10", "SELECT 0", "SET k 1", "HSET h a 1 b 2"}) {
+    room.redis.ask(line);
+  }
+  room.redis.ask("CONFIG SET notify-keyspace-events Ehx");
+  send_line(room.listener, "PSUBSCRIBE __keyevent@*");
+  room.redis.backend.idle_ms(20);
+  room.redis.ask("MOVE k 1");
+  CHECK(heard(room.listener).at(0).contains("__keyevent@1__:expired"));
+  room.redis.ask("HSETEX h PXAT 1 FIELDS 1 a 2");
+  CHECK(heard(room.listener).at(1).contains("__keyevent@0__:hdel"));
+}
+
 TEST_CASE("the subscriptions of a connection are bounded, and counted as its memory") {
   Room room;
   const std::size_t before = room.listener.memory_bytes();
