@@ -16,6 +16,9 @@ namespace starling::net {
 class ClientSession;
 class RespListener;
 
+// The answer to a request that CLIENT PAUSE holds.
+[[nodiscard]] wire::Error pause_error();
+
 // Runs on: main thread.
 class ClientListener {
  public:

@@ -329,11 +329,15 @@ void ClientSession::end_trace(std::uint32_t number, const wire::Response& respon
   }
 }
 
+wire::Error pause_error() {
+  return {wire::ErrorCode::not_ready,
+          "the clients of this node are paused (CLIENT PAUSE); retry later"};
+}
+
 // The client library goes to another node after `not_ready`, and slows down after `busy`.
 std::optional<wire::Error> ClientSession::why_not_now(const wire::Request& request) {
   if (is_paused(request)) {
-    return wire::Error{wire::ErrorCode::not_ready,
-                       "the clients of this node are paused (CLIENT PAUSE); retry later"};
+    return pause_error();
   }
   if (is_too_late(request)) {
     return wire::Error{wire::ErrorCode::busy,

@@ -51,8 +51,12 @@ class Node::Impl final : public Outputs {
   void dial(replica::Dial dial) override { listeners_.dial(dial); }
   void close(replica::Close close) override { listeners_.peers().close(close); }
   void fetch(replica::RowFetch fetch) override {
-    backend_.fetch(std::move(fetch.rows),
-                   [this, id = fetch.id] { driver_.step(replica::RowsFetched{id}); });
+    backend_.fetch(std::move(fetch.rows), [this, id = fetch.id, writes = fetch.writes] {
+      const bool is_paused =
+          listeners_.redis().server().pause().holds(writes, loop_.now().monotonic_us);
+      driver_.step(
+          replica::RowsFetched{id, is_paused ? std::optional(net::pause_error()) : std::nullopt});
+    });
   }
   void trace(std::vector<replica::TracedStep> steps) override {
     if (traces_) {

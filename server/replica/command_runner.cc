@@ -244,8 +244,9 @@ Replica::ExecStatus CommandRunner::execute(const ClientRequest& request, bool ma
     return guard->error() ? refuse(*guard->error()) : Replica::ExecStatus::elsewhere;
   }
   if (!missing_row.empty()) {
-    pending_.fetch(
-        {request.id, rows_to_fetch(group_.memtable().loader(), asked, std::move(missing_row))});
+    pending_.fetch({request.id,
+                    rows_to_fetch(group_.memtable().loader(), asked, std::move(missing_row)),
+                    std::ranges::any_of(asked.commands, wire::is_write, &wire::Command::code)});
     pending_.want_tick();
     return Replica::ExecStatus::would_block;
   }

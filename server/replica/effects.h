@@ -32,6 +32,7 @@ struct LogSynced {  // the log is durable up to this position
 };
 struct RowsFetched {  // a RowFetch has ended, even if a read has failed
   RequestId id = 0;
+  std::optional<wire::Error> refusal{};  // the request must not run any more
 };
 struct TimerFired {};
 struct StopRequested {};  // refuse new work, say goodbye to peers
@@ -58,6 +59,7 @@ struct Reply {
 struct RowFetch {
   RequestId id = 0;
   std::vector<std::string> rows;  // prefixes of row keys
+  bool writes = false;
 };
 // A part of the way of a traced write, which has ended now.
 struct TracedStep {

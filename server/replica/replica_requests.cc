@@ -57,7 +57,10 @@ void Replica::Impl::on(ClientGone gone, Now) {
 }
 
 void Replica::Impl::on(RowsFetched fetched, Now now) {
-  if (auto cold = take_cold_request(fetched.id)) {
+  auto cold = take_cold_request(fetched.id);
+  if (cold && fetched.refusal) {
+    pending_.refuse(cold->request, std::move(*fetched.refusal));
+  } else if (cold) {
     serve(std::move(cold->request), now, cold->fetches);
   }
 }
@@ -132,7 +135,8 @@ void Replica::Impl::retry_waiting(Now now) {
       pending_.refuse(waiting.request, seen ? no_memory : behind);
     } else if (seen && !group_->full() && !tick_full() && !handover_.holds_requests(now) &&
                runner_.is_unlocked(waiting.request.request)) {
-      serve(std::move(waiting.request), now);
+      // Without a fetch, or the next waiting request of its connection would overtake it.
+      serve(std::move(waiting.request), now, max_fetches);
     } else {
       if (tick_full()) {
         pending_.want_tick();  // the next tick continues

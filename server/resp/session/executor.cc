@@ -30,6 +30,11 @@ bool may_wait(const CommandInfo& info, Args args) {
   return timeout_position(info, args) > 0 && (!reads_group || std::ranges::count(args, ">") > 0);
 }
 
+// True if a delay would make the client miss entries: `$` means the end of a stream at the run.
+bool reads_from_now(const CommandInfo& info, Args args) {
+  return info.keys.search == KeySearch::streams && std::ranges::count(args, "$") > 0;
+}
+
 // True if the command stays one entry although it takes long, for example MSET.
 bool is_one_entry(const CommandInfo& info) {
   return info.has(flag::one_entry) || (info.has(flag::write) && !takes_keys(info));
@@ -148,6 +153,7 @@ void Executor::fail_for_large_reply() {
 // ---------------------------------------------------------------- one run
 
 void Executor::run_on_data(const CommandInfo& command, Args args) {
+  progress_.is_blocking_pop = command.has(flag::write) && may_wait(command, args);
   if (block_on_keys(command, args)) {
     return;
   }
@@ -218,7 +224,7 @@ Executor::ExecOptions Executor::options_for(const CommandInfo& info, Args args) 
                                : may_stop                    ? 1
                                : session_.proxy() == nullptr ? max_disk_reads
                                                              : 0;
-    options.stops_at_disk = progress_.disk_reads < max_reads;
+    options.stops_at_disk = progress_.disk_reads < max_reads && !reads_from_now(info, args);
     options.backfills = &backfills_;
   }
   return options;

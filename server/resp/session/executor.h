@@ -64,6 +64,8 @@ class Executor {
   }
   // True if a script that takes long may be stopped and run again as a long command.
   [[nodiscard]] bool may_become_long() const { return progress_.may_become_long; }
+  // True if the request may wait for an element, and takes it.
+  [[nodiscard]] bool is_blocking_pop() const { return progress_.is_blocking_pop; }
   // The start of the current run of a command or of EXEC (monotonic).
   [[nodiscard]] std::uint64_t run_start_us() const { return progress_.run_start_us; }
 
@@ -76,6 +78,7 @@ class Executor {
   struct Progress {
     std::uint64_t run_start_us = 0;
     unsigned disk_reads = 0;
+    bool is_blocking_pop = false;
     bool may_become_long = false;
     bool is_long = false;
     // Only for EXEC:

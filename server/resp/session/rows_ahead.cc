@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "crdt/cell_key.h"
+#include "crdt/types/string.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/memtable/cells/counts.h"
 #include "server/resp/protocol/lookahead.h"
@@ -29,6 +30,7 @@ class Rows {
     add(std::move(missing));
   }
 
+  void select(std::uint8_t db) { db_ = db; }
   [[nodiscard]] bool full() const { return rows_.size() >= max_rows; }
   [[nodiscard]] std::vector<std::string> take() { return std::move(rows_); }
 
@@ -113,7 +115,11 @@ RowsAhead rows_ahead(const replica::Replica& replica, std::string missing, std::
                      QueuedCommands commands, std::string_view behind) {
   Rows rows(replica, std::move(missing), db);
   for (std::size_t i = 0; i < commands.size() && !rows.full(); ++i) {
-    add_command(rows, *commands[i].command, views(commands[i].args));
+    const auto args = views(commands[i].args);
+    if (commands[i].command->has(flag::selects_db)) {
+      rows.select(static_cast<std::uint8_t>(parse_integer(args[1]).value_or(db)));
+    }
+    add_command(rows, *commands[i].command, args);
   }
   return with_later_requests(rows, behind);
 }

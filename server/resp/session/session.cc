@@ -300,9 +300,12 @@ void Session::reset() {
   auth_.log_out();
 }
 
+// A blocking pop that is delayed could take an element that comes after its client has gone.
 bool Session::hang_up() {
   has_hung_up_ = true;
-  return blocked_.is_open_ended() || forwarding_.hang_up();
+  const bool is_delayed = is_blocked() && blocked_.reason() != BlockReason::leader;
+  return blocked_.is_open_ended() || (is_delayed && executor_.is_blocking_pop()) ||
+         forwarding_.hang_up();
 }
 
 void Session::kill() {

@@ -57,7 +57,8 @@ void Waiters::leave(const Session& session) {
     offer_again(wait);  // to the clients behind this one
     backend_.want_tick(0);
   }
-  if (wait.reads_disk || (wait.has_tried && !mutant("try_keeps_element"))) {
+  end_disk_read(ticket, wait);
+  if (wait.has_tried && !mutant("try_keeps_element")) {
     offer_keys_of(wait);
   }
   const std::uint64_t now_us = backend_.now().monotonic_us;
@@ -177,7 +178,7 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
     if (group && dry_groups.contains(*group)) {
       continue;
     }
-    if (waits_.at(*next).reads_disk) {
+    if (disk_readers_.contains(*next)) {
       return true;
     }
     offered_ = &name;
@@ -213,17 +214,38 @@ bool Waiters::offer_to_line(const ObjectKey& name, ObjectType type) {
 
 std::function<void()> Waiters::begin_disk_read(const Session& session) {
   const Ticket ticket = tickets_.at(&session);
-  waits_.at(ticket).reads_disk = true;
+  disk_readers_.insert(ticket);
   return [this, ticket] {
     if (const auto wait = waits_.find(ticket); wait != waits_.end()) {
-      wait->second.reads_disk = false;
-      offer_keys_of(wait->second);
-      if (wait->second.end) {
-        ended_.emplace_back(ticket, *wait->second.end);
-      }
-      backend_.want_tick(0);
+      end_disk_read(ticket, wait->second);
     }
   };
+}
+
+void Waiters::end_disk_read(Ticket ticket, const Wait& wait) {
+  if (disk_readers_.erase(ticket) == 0) {
+    return;
+  }
+  offer_keys_of(wait);
+  for (const Ticket late : std::exchange(held_timeouts_, {})) {
+    if (waits_.contains(late)) {
+      time_out(late);
+    }
+  }
+  backend_.want_tick(0);
+}
+
+// A client must not time out beside an element, only because the disk is read for its line.
+void Waiters::time_out(Ticket ticket) {
+  const auto shares_key = [&](Ticket reader) {
+    const std::vector<ObjectKey>& keys = waits_.at(reader).keys;
+    return std::ranges::find_first_of(keys, waits_.at(ticket).keys) != keys.end();
+  };
+  if (std::ranges::any_of(disk_readers_, shares_key)) {
+    held_timeouts_.push_back(ticket);
+  } else {
+    ended_.emplace_back(ticket, End::timeout);
+  }
 }
 
 void Waiters::hold_up(const ObjectKey& name) {
@@ -266,7 +288,7 @@ void Waiters::serve() {
     }
     while (!deadlines_.empty() && deadlines_.begin()->first <= now_us) {
       offer_again(waits_.at(deadlines_.begin()->second));
-      ended_.emplace_back(deadlines_.begin()->second, End::timeout);
+      time_out(deadlines_.begin()->second);
       deadlines_.erase(deadlines_.begin());
     }
     if (ready_.empty() && ended_.empty()) {
@@ -296,8 +318,7 @@ void Waiters::end_waits() {
     if (wait == waits_.end()) {
       continue;
     }
-    if (wait->second.reads_disk ||
-        (wait->second.session->forwarding().is_active() && !mutant("timeout_ends_try"))) {
+    if (wait->second.session->forwarding().is_active() && !mutant("timeout_ends_try")) {
       wait->second.end = wait->second.end.value_or(how);
     } else {
       wait->second.session->end_wait(how);

@@ -68,7 +68,7 @@ class Waiters {
   [[nodiscard]] bool hold(const Session& session) const { return tickets_.contains(&session); }
   [[nodiscard]] std::size_t size() const { return waits_.size(); }
   enum class End : std::uint8_t { timeout, error, no_leader };  // the first two: CLIENT UNBLOCK
-  // False if the session does not wait. A try or a disk read that is on its way ends first.
+  // False if the session does not wait. A try that is on its way ends first.
   bool end(const Session& session, End how);
 
   // Offers elements that have come since the last call, and ends waits whose deadline has passed.
@@ -79,8 +79,8 @@ class Waiters {
   // The key that is being offered; null if the command runs for the first time.
   [[nodiscard]] const ObjectKey* offered() const { return offered_; }
 
-  // The offered client needs rows from the disk. The clients behind it and the end of its wait are
-  // held until the result is called.
+  // The offered client needs rows from the disk. The clients behind it and the timeouts in its line
+  // are held until the result is called.
   [[nodiscard]] std::function<void()> begin_disk_read(const Session& session);
 
   // -- strong keys --
@@ -115,8 +115,7 @@ class Waiters {
     std::uint64_t since_us = 0;
     std::optional<Deferral> deferral{};
     bool has_tried = false;
-    bool reads_disk = false;
-    std::optional<End> end{};  // that came during a try or a disk read
+    std::optional<End> end{};  // that came during a try
   };
   struct Key {
     std::map<ObjectType, std::set<Ticket>> waiting;
@@ -132,6 +131,8 @@ class Waiters {
   void hold_up(const ObjectKey& key);
   void offer_again(const Wait& wait);  // if it is deferred
   void offer_keys_of(const Wait& wait);
+  void end_disk_read(Ticket ticket, const Wait& wait);
+  void time_out(Ticket ticket);
   void end_waits();
   void end_strong_waits_without_leader();
   [[nodiscard]] bool is_strong(const ObjectKey& key) const;
@@ -155,6 +156,8 @@ class Waiters {
   std::set<std::pair<std::uint64_t, Ticket>> deadlines_;
   std::set<std::pair<std::uint64_t, Ticket>> deferrals_;
   std::vector<std::pair<Ticket, End>> ended_;
+  std::set<Ticket> disk_readers_;
+  std::vector<Ticket> held_timeouts_;  // until a disk read ends
   std::vector<ObjectKey> ready_;
   std::vector<ObjectKey> held_up_;  // ready keys with a client that could not be served
   const ObjectKey* offered_ = nullptr;

@@ -184,11 +184,58 @@ TEST_CASE("a waiting client keeps its place and its element while the disk is re
     CHECK(said(*first) == "'a'");
     CHECK(said(*second).empty());
   }
+  SUBCASE("a client behind it does not time out beside a further element") {
+    const auto third = node.client();
+    pusher->received(request(words("LPOP jobs")));
+    third->received(request(words("BLPOP jobs 1")));
+    pusher->received(request(words("RPUSH jobs a b c")));
+    node.backend.idle_ms(2000);
+    node.server->resume();
+    node.fill_cache();
+    CHECK(said(*third) == "['jobs', 'c']");
+  }
+  SUBCASE("CLIENT UNBLOCK ends its wait at once") {
+    pusher->received(request(words("CLIENT UNBLOCK " + std::to_string(first->id()) + " ERROR")));
+    node.server->resume();
+    CHECK(said(*first).starts_with("-UNBLOCKED"));
+    CHECK(said(*second) == "['jobs', 'a']");
+  }
   SUBCASE("the next one gets the element if it disconnects") {
     first.reset();
     node.fill_cache();
     CHECK(said(*second) == "['jobs', 'a']");
   }
+}
+
+TEST_CASE("a client that hangs up while its pop waits for the disk is disconnected") {
+  ColdNode node{"RPUSH low x", "SET text v"};
+  const auto worker = node.client();
+  worker->received(request(words("BLPOP high low 0")));
+  CHECK(said(*worker).empty());
+  CHECK(worker->hang_up());
+  const auto reader = node.client();
+  reader->received(request(words("GET text")));
+  CHECK_FALSE(reader->hang_up());
+}
+
+TEST_CASE("the $ of XREAD is the end of a cold stream at the time of the request") {
+  ColdNode node{"XADD cold 1-1 f v"};
+  const auto reader = node.client();
+  reader->received(request(words("XREAD BLOCK 0 STREAMS hot cold $ $")));
+  node.client()->received(request(words("XADD hot 1-1 f new")));
+  node.fill_cache();
+  CHECK(said(*reader).contains("'new'"));
+}
+
+TEST_CASE("the disk read of an EXEC follows its SELECT") {
+  ColdNode node{"SELECT 1", "MSET a 1 b 2 c 3"};
+  node.backend.end_tick();
+  const auto client = node.client();
+  for (const auto* line : {"MULTI", "SELECT 1", "GET a", "GET b", "GET c", "EXEC"}) {
+    client->received(request(words(line)));
+  }
+  REQUIRE(node.backend.fetched.size() == 1);
+  CHECK(node.backend.fetched.front().size() == 3);
 }
 
 TEST_CASE("EXEC asks the disk for all its keys at once, and runs its commands once") {
