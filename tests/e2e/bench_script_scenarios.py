@@ -10,7 +10,6 @@ from harness import BIN, ROOT, check, check_equal, need_program, need_redis_py
 FOLDER = ROOT / "bench" / "scenarios"
 ARGUMENTS = {
     "backup": "2000 100 1",
-    "cold_keys": "2000",
     "distant_queues": "--delays 1 --rates 0 --work 1 --jobs 40",
     "eviction": "--keys 20000 --room 4000 --requests 6000 --turnovers 2",
     "failover": "--faults kill --runs 1",
