@@ -49,7 +49,7 @@ struct StrongFields {
   static auto of(Is<Ineligible> auto&) { return std::tie(); }
   static auto of(Is<VoterPosition> auto& x) { return std::tie(x.term, x.last_index); }
   static auto of(Is<VoterHistory> auto& x) { return std::tie(x.position, x.durable); }
-  static auto of(Is<CallOptions> auto& x) { return std::tie(x.is_try, x.tracks_reads); }
+  static auto of(Is<CallOptions> auto& x) { return std::tie(x.is_try, x.tracks_reads, x.remote); }
   static auto of(Is<RedisRequest> auto& x) {
     return std::tie(x.user, x.db, x.speaks_resp3, x.is_watching, x.is_transaction, x.commands);
   }

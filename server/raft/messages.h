@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <variant>
 #include <vector>
 
@@ -73,6 +74,7 @@ enum class Interrupt : std::uint8_t { disconnect, timeout, error };
 struct CallOptions {
   bool is_try = false;        // of a blocking command, which must not wait at the leader
   bool tracks_reads = false;  // the caller needs the keys that scripts read
+  std::string remote{};       // the address of a client that may write, for the audit log
   friend bool operator==(const CallOptions&, const CallOptions&) = default;
 };
 
@@ -92,6 +94,7 @@ struct RedisReply {
 };
 
 struct Answer {
+  static constexpr std::string_view audit_tag = "audit";
   enum class Outcome : std::uint8_t {
     done,     // without replies or results: nothing ran, and the caller begins the request again
     blocked,  // a client of version 0.3.0 waits for an element; another answer follows
@@ -102,7 +105,7 @@ struct Answer {
   std::vector<RedisReply> replies = {};
   // The results of a native request. With `tracks_reads`: the database and the name of each key in
   // turn. After a try of XREAD that has found nothing: both numbers of the ID at which each stream
-  // ends.
+  // ends. After an audited command: `audit_tag` and its action, a pair that 0.3.0 skips.
   std::vector<wire::Result> results = {};
   bool repeated = false;  // as in wire::Response
 };

@@ -42,11 +42,15 @@ class PendingEffects {
     }
   }
   void discard_audit() { audit_.clear(); }
-  void write_audit(const std::string& remote) {
-    for (const auto& [action, user] : audit_) {
+  // Returns the actions that it has logged.
+  std::vector<std::string> write_audit(const std::string& remote) {
+    std::vector<std::string> actions;
+    for (auto& [action, user] : audit_) {
       server_.options().access_tools->audit(action, user, remote);
+      actions.push_back(std::move(action));
     }
     audit_.clear();
+    return actions;
   }
 
   // The writes are kept. Audit records still wait for the end of the request.

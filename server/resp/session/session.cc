@@ -187,7 +187,7 @@ void Session::finish_request() {
     const std::size_t max_bytes = server_.options().max_reply_bytes;
     replies_.replace_with_error("ERR " + reply_too_large(max_bytes), max_bytes);
   }
-  effects_.write_audit(remote_);
+  proxy_ == nullptr ? (void)effects_.write_audit(remote_) : proxy_->write_audit();
   executor_.end_request();
   forwarding_.end_request();
   is_closing_ = is_closing_ || is_killed_ || (is_dismissed_ && !forwarding_.is_active());

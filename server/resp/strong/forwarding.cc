@@ -134,6 +134,17 @@ std::vector<StreamId> stream_ids_in(std::span<const wire::Result> numbers) {
   return ids;
 }
 
+// `results` is as in strong::Answer.
+void add_audit_records(Session& session, std::span<const wire::Result> results) {
+  for (; results.size() >= 2; results = results.subspan(2)) {
+    const auto* const tag = std::get_if<std::string>(results.data());
+    const auto* const action = std::get_if<std::string>(&results[1]);
+    if (tag != nullptr && *tag == strong::Answer::audit_tag && action != nullptr) {
+      session.audit(*action);
+    }
+  }
+}
+
 // Removes one reply with all its parts. Empty if there is none.
 std::string_view take_reply(std::string_view& replies) {
   using enum ReplyToken::Type;
@@ -273,7 +284,8 @@ void Forwarding::send(const CommandInfo& command, Args args) {
   };
   strong::Call call;
   call.may_write = out.writes;
-  call.options = {exchange_->is_try, out.has_scripts && ClientTracking::wants_reads(session_)};
+  call.options = {exchange_->is_try, out.has_scripts && ClientTracking::wants_reads(session_),
+                  out.writes ? session_.remote() : ""};
   if (call.options.tracks_reads) {
     exchange_->tracked_since = replica_of(session_).tracked_keys().begin_remote_read();
   }
@@ -297,6 +309,9 @@ bool Forwarding::deliver(const CommandInfo& command, Args args) {
       command.has(flag::runs_queue) ? finish_exec(call, reply.bytes)
                                     : write_reply(call, reply.bytes);
     });
+    if (exchange_->delivered == 1) {
+      add_audit_records(session_, result->results);
+    }
     if (!result->results.empty() && session_.tracking) {
       track_script_reads(session_, result->results, exchange_->tracked_since);
     }

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "crdt/internal_db.h"
+#include "server/replica/strong/links.h"
 #include "server/resp/table/command_keys.h"
 
 namespace starling::resp {
@@ -75,6 +76,16 @@ void Proxy::note_reads(const Call& call) {
   if (options_.tracks_reads && call.info.has(flag::readonly)) {
     for (const std::size_t place : key_positions(call.info, call.args)) {
       read_keys_.insert({call.db, call[place]});
+    }
+  }
+}
+
+void Proxy::write_audit() {
+  const std::string& remote = options_.remote.empty() ? session_.remote() : options_.remote;
+  for (std::string& action : session_.effects().write_audit(remote)) {
+    if (client_.first != replica::own_connection) {
+      answer_.results.emplace_back(std::string(strong::Answer::audit_tag));
+      answer_.results.emplace_back(std::move(action));
     }
   }
 }

@@ -44,6 +44,8 @@ class Proxy {
   void set_read_after(std::vector<StreamId> ids) { read_after_ = std::move(ids); }  // of XREAD
   void hand_back() { is_handed_back_ = true; }  // the caller begins the command again
   [[nodiscard]] bool runs_try() const { return options_.is_try; }
+  // Logs the audit records of the request, and passes them on to the node of the client.
+  void write_audit();
   void request_ended();
   void request_awaits_element();
 

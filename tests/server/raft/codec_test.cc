@@ -108,7 +108,7 @@ TEST_CASE("the options of a call follow the bytes that version 0.3.0 knows") {
   const std::string plain = encode(Message(call));
   call.options.is_try = true;
   const std::string bytes = encode(Message(call));
-  CHECK(bytes_to_hex(bytes) == bytes_to_hex(plain) + "0100");
+  CHECK(bytes_to_hex(bytes) == bytes_to_hex(plain) + "010000");
   CHECK(std::get<Call>(decode<Message>(bytes).value()).options == call.options);
   CHECK(std::get<Call>(decode<Message>(plain).value()).options == CallOptions{});
   CHECK_FALSE(decode<Message>(bytes.substr(0, bytes.size() - 1)));
