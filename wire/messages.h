@@ -168,6 +168,15 @@ struct Standing {
   friend bool operator==(const Standing&, const Standing&) = default;
 };
 
+// The CPU, memory and disk of a node, for people. No decision about data depends on it.
+struct Resources {
+  std::uint64_t cpu_permille = 0;  // of one core, in the last second
+  std::uint64_t resident_bytes = 0;
+  std::uint64_t disk_free_bytes = 0;
+  std::uint64_t disk_total_bytes = 0;  // 0: the data directory does not exist
+  friend bool operator==(const Resources&, const Resources&) = default;
+};
+
 struct Heartbeat {
   VersionVector applied;
   VersionVector durable;
@@ -184,7 +193,8 @@ struct Heartbeat {
   std::uint64_t open_write_us = 0;      // age of the oldest command that may still write; 0: none
   KeyRows key_rows = KeyRows::off;
   ShardTag shard{};
-  std::optional<Standing> standing{};  // empty before 0.4.0
+  std::optional<Standing> standing{};    // empty before 0.4.0
+  std::optional<Resources> resources{};  // empty if they are unchanged, and before 0.4.0
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 

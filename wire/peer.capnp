@@ -167,6 +167,14 @@ struct Heartbeat {
   fitness @17 :UInt8;  # wire/shard/fitness.h; 0: the sender tells none of these three fields
   master @18 :UInt64;  # the node that the sender names as Sentinel's master; 0: none
   hasSentinelClients @19 :Bool;  # a member has been asked as a Sentinel
+  resources @20 :Resources;  # null if they are unchanged on this connection
+}
+
+struct Resources {
+  cpuPermille @0 :UInt64;  # of one core, in the last second
+  residentBytes @1 :UInt64;
+  diskFreeBytes @2 :UInt64;
+  diskTotalBytes @3 :UInt64;
 }
 
 struct MemberFacts {

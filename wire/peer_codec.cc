@@ -215,10 +215,10 @@ struct PeerEncoder {
   }
 
   std::string operator()(const Heartbeat& beat) const {
-    const std::size_t words = capnp::sizeInWords<schema::Heartbeat>() +
-                              capnp::sizeInWords<schema::ShardTag>() + words_of(beat.applied) +
-                              words_of(beat.durable) + words_of(beat.stable) +
-                              words_of_clocks(beat.clocks) + beat.linked.size();
+    const std::size_t words =
+        capnp::sizeInWords<schema::Heartbeat>() + capnp::sizeInWords<schema::ShardTag>() +
+        words_of(beat.applied) + words_of(beat.durable) + words_of(beat.stable) +
+        words_of_clocks(beat.clocks) + beat.linked.size() + capnp::sizeInWords<schema::Resources>();
     return build_frame<Root>(words, [&](auto root) {
       auto out = root.initHeartbeat();
       put_vector(beat.applied, [&](auto bytes) { out.setApplied(bytes); });
@@ -240,6 +240,13 @@ struct PeerEncoder {
         out.setFitness(std::to_underlying(beat.standing->fitness));
         out.setMaster(beat.standing->master);
         out.setHasSentinelClients(beat.standing->has_sentinel_clients);
+      }
+      if (beat.resources) {
+        auto resources = out.initResources();
+        resources.setCpuPermille(beat.resources->cpu_permille);
+        resources.setResidentBytes(beat.resources->resident_bytes);
+        resources.setDiskFreeBytes(beat.resources->disk_free_bytes);
+        resources.setDiskTotalBytes(beat.resources->disk_total_bytes);
       }
       if (!beat.clocks.empty()) {
         put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
@@ -570,6 +577,11 @@ class PeerDecoder {
     out.open_write_us = in.getOpenWriteUs();
     if (const auto fitness = fitness_of(in.getFitness())) {
       out.standing = {*fitness, in.getMaster(), in.getHasSentinelClients()};
+    }
+    if (in.hasResources()) {
+      const auto resources = in.getResources();
+      out.resources = {resources.getCpuPermille(), resources.getResidentBytes(),
+                       resources.getDiskFreeBytes(), resources.getDiskTotalBytes()};
     }
     return out;
   }

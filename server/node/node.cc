@@ -140,12 +140,19 @@ void Node::Impl::after_second() {
   if (startup_.has_stored_users()) {
     user_files_.check(listeners_.redis().server().users());
   }
+  load_.sample(node_.counters);
+  const std::uint64_t resident_bytes = process_usage().resident_bytes;
+  const DiskUsage disk = disk_usage(config_.data);
+  node_.core->set_resources(
+      {.cpu_permille = static_cast<std::uint64_t>(load_.rates().cpu_cores * 1000),
+       .resident_bytes = resident_bytes,
+       .disk_free_bytes = disk.free_bytes,
+       .disk_total_bytes = disk.total_bytes});
   const replica::View view = node_.view();
   note_faults(view);
-  load_.sample(node_.counters);
   meters_.after_second(view, load_.rates());
-  const double headroom = static_cast<double>(config_.memory_bound()) -
-                          static_cast<double>(process_usage().resident_bytes);
+  const double headroom =
+      static_cast<double>(config_.memory_bound()) - static_cast<double>(resident_bytes);
   freed_memory_.after_second(load_.rates().cpu_cores, load_.rates().traffic_bytes, headroom);
   idle_cleanup_.after_second();
   service_file_.after_second();
@@ -157,12 +164,14 @@ void Node::Impl::after_second() {
   });
 }
 
-// Only wrong clocks are logged here. The parts that find the other faults log them themselves.
+// Logs the faults that only the view shows. The parts that find the others log them themselves.
 void Node::Impl::note_faults(const replica::View& view) {
   const auto changes =
       faults_.note(view.problems(), static_cast<std::int64_t>(loop_.now().unix_ms));
   for (const replica::Problem& problem : changes.begun) {
-    if (problem.code == replica::Problem::Code::clock_skew) {
+    using enum replica::Problem::Code;
+    if (problem.code == clock_skew || problem.code == removal_due ||
+        problem.code == directory_missing) {
       node_.log.warning(problem.text);
     }
   }

@@ -34,6 +34,8 @@ struct Problem {
     bounds_differ,
     behind,
     disk_stalled,
+    removal_due,
+    directory_missing,
   };
 
   Code code = Code::expelled;
@@ -65,8 +67,10 @@ struct Problem {
                              "data_full",
                              "bounds_differ",
                              "behind",
-                             "disk_stalled"};
-  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::disk_stalled) + 1);
+                             "disk_stalled",
+                             "removal_due",
+                             "directory_missing"};
+  static_assert(names.size() == static_cast<std::size_t>(Problem::Code::directory_missing) + 1);
   return names[static_cast<std::size_t>(code)];
 }
 

@@ -259,6 +259,7 @@ void Replica::Impl::collect_facts(Effects& effects) {
     effects.facts.push_back({std::string(fact_ends), ends_.encode()});
   }
   last_backup_.collect(effects);
+  last_verify_.collect(effects);
   if (replicator_.connections().take_refusal_changed()) {
     effects.facts.push_back(
         {std::string(fact_fence), replicator_.connections().refused_for_good()});
@@ -404,6 +405,7 @@ std::expected<std::unique_ptr<Replica>, StoreError> Replica::open(Store& store, 
 
 void Replica::serve_redis(RedisCommands& commands) { impl_->group().serve_redis(commands); }
 void Replica::change(const RunningSettings& settings) { impl_->change(settings); }
+void Replica::set_resources(const wire::Resources& resources) { impl_->set_resources(resources); }
 void Replica::step(Input input, Now now) { impl_->step(std::move(input), now); }
 Effects Replica::end_tick(Now now) { return impl_->end_tick(now); }
 StoreResult<bool> Replica::install_state(Now now) { return impl_->install_state(now); }

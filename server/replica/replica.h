@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "common/text/json_writer.h"
 #include "server/replica/base/clock.h"
 #include "server/replica/base/config.h"
 #include "server/replica/base/yielder.h"
@@ -87,6 +88,14 @@ struct View {
   std::array<std::uint64_t, conflict_classes> conflicts{};  // found by this process, by class
   DataView data;
   std::vector<PeerView> peers;
+  struct RemovedMember {
+    std::string name;
+    std::uint64_t unix_ms = 0;
+  };
+  std::vector<RemovedMember> removed;  // in the last week
+  std::optional<wire::Resources> resources;
+  bool is_disk_low = false;  // writes are refused before another tenth of the disk is used
+  std::optional<std::uint64_t> verify_age_ms;  // empty: `kvctl verify` has never passed here
   // The progress of a state transfer from a peer (R7.1).
   struct StateSync {
     std::uint64_t node = 0;
@@ -103,6 +112,8 @@ struct View {
   std::uint64_t state_bytes_sent = 0;
   std::optional<std::uint64_t> backup_age_ms;  // empty: no backup of this node is known
 
+  // Writes the field "removed" of `status` and /health.
+  void write_removed(JsonWriter& json) const;
   // Both lists of problems, and the texts of each.
   [[nodiscard]] std::vector<Problem> problems() const;
   [[nodiscard]] std::vector<std::string> not_ready_reasons() const;
@@ -136,6 +147,8 @@ class Replica {
   ~Replica();
 
   void change(const RunningSettings& settings);
+  // For status and heartbeats. Call it once a second.
+  void set_resources(const wire::Resources& resources);
   // Allows Redis commands in native requests. Without this call they are refused.
   void serve_redis(RedisCommands& commands);
   void step(Input input, Now now);

@@ -32,6 +32,7 @@
 #include "server/replica/snapshots/file_backups.h"
 #include "server/replica/snapshots/filter_walk.h"
 #include "server/replica/snapshots/last_backup.h"
+#include "server/replica/snapshots/last_verify.h"
 #include "server/replica/snapshots/preload.h"
 #include "server/replica/snapshots/snapshot_pages.h"
 #include "server/replica/snapshots/snapshot_queue.h"
@@ -124,6 +125,7 @@ class Replica::Impl {
   }
   [[nodiscard]] Explainer explainer() { return {*group_, replicator_, config_.name}; }
 
+  void set_resources(const wire::Resources& resources) { replicator_.set_resources(resources); }
   void change(const RunningSettings& settings) {
     static_cast<RunningSettings&>(config_) = settings;
     pending_.want_tick();
@@ -228,6 +230,7 @@ class Replica::Impl {
   LastBackup last_backup_{store_};
   FilterWalk filter_walk_;
   Preload preload_;
+  LastVerify last_verify_{store_};
   DigestRounds digests_;
   SnapshotSender snapshot_sender_;
   StateDamage damage_;

@@ -8,6 +8,7 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/replica_impl.h"
+#include "server/replica/write_barrier.h"
 #include "wire/restore.h"
 
 namespace starling::replica {
@@ -154,6 +155,10 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   } else if (auto problem = works_while_not_ready(code, is_refused) ? std::nullopt
                                                                     : readiness_.cannot_serve()) {
     pending_.refuse(request, std::move(*problem));
+  } else if (code == CommandCode::verify && command.args.size() == 1 &&
+             command.args[0] == LastVerify::argument) {
+    last_verify_.note(now);
+    pending_.reply(request, wire::Result(wire::Ok{}));
   } else if (code == CommandCode::strong) {
     strong_.administer(request, now);
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {
@@ -174,7 +179,10 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
 wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now) {
   switch (command.code) {
     case CommandCode::status:
-      return status(now, nullptr);
+      return command.args.size() == 2 && command.args[0] == barrier_argument
+                 ? check_barrier(command.args[1], node_, group_->applied(), replicator_.links(),
+                                 now)
+                 : status(now, nullptr);
     case CommandCode::why:
     case CommandCode::explain:
       return group_->shard().serves({command.db, command.key})

@@ -8,6 +8,7 @@
 
 #include "common/text/hex.h"
 #include "common/text/json_writer.h"
+#include "crdt/hybrid_clock.h"
 #include "crdt/varint.h"
 #include "server/replica/base/text_format.h"
 #include "server/replica/replica_impl.h"
@@ -51,6 +52,46 @@ std::string advice_about(const PeerView& away, const std::vector<PeerView>& peer
   }
   return may_forget(away, peers) ? "if it will not return, run `kvctl forget " + away.name + "`"
                                  : "this node may be partitioned, so check the network";
+}
+
+std::string removal_warning(const std::string& name, std::uint64_t in_ms) {
+  const std::uint64_t minutes = in_ms / 60'000;
+  const std::string when = minutes >= 120 ? "in " + std::to_string(minutes / 60) + " h"
+                           : minutes > 0  ? "in " + std::to_string(minutes) + " min"
+                                          : "at any moment";
+  return name + " will be removed permanently (--away-limit), at the earliest " + when +
+         ": start it, or raise the limit at all members";
+}
+
+// The revision of a removed member is the time of its removal.
+std::vector<View::RemovedMember> recently_removed(const Members& members, Now now) {
+  constexpr std::uint64_t week_ms = 7 * 86'400'000;
+  std::vector<View::RemovedMember> removed;
+  for (const wire::Member& member : members.all()) {
+    if (const std::uint64_t unix_ms = hlc_unix_ms(member.revision);
+        member.state == wire::MemberState::left && unix_ms + week_ms > now.unix_ms) {
+      removed.push_back({member.name, unix_ms});
+    }
+  }
+  return removed;
+}
+
+// Pairs of connected members that are not connected to each other. A member that has just started
+// is still dialling, and one before 0.3.0 reports no links.
+void write_broken_links(JsonWriter& json, const std::vector<const Link*>& links, Now now) {
+  const auto lacks = [&](const Link& from, const Link& to) {
+    return now.monotonic_us > from.timing.opened_us + 3 * second_us && !from.linked.empty() &&
+           std::ranges::count(from.linked, to.node) == 0;
+  };
+  json.key("broken_links").begin_array();
+  for (const Link* one : links) {
+    for (const Link* other : links) {
+      if (one->name < other->name && lacks(*one, *other) && lacks(*other, *one)) {
+        json.begin_array().value(one->name).value(other->name).end_array();
+      }
+    }
+  }
+  json.end_array();
 }
 
 std::string not_joined(const Replicator& replicator) {
@@ -226,6 +267,15 @@ std::vector<Problem> View::problems() const {
   return all;
 }
 
+void View::write_removed(JsonWriter& json) const {
+  json.key("removed").begin_array();
+  for (const RemovedMember& member : removed) {
+    json.begin_object().key("name").value(member.name);
+    json.key("at").value(utc(member.unix_ms)).end_object();
+  }
+  json.end_array();
+}
+
 std::vector<std::string> View::not_ready_reasons() const { return texts_of(not_ready); }
 std::vector<std::string> View::degraded_reasons() const { return texts_of(degraded); }
 
@@ -335,6 +385,11 @@ View Replica::Impl::figures(Now now) const {
   view.state_syncs = transfer_.completed();
   view.state_bytes_sent = snapshot_sender_.bytes_sent();
   view.backup_age_ms = last_backup_.age_ms(now);
+  view.verify_age_ms = last_verify_.age_ms(now);
+  view.resources = replicator_.resources();
+  view.is_disk_low =
+      !store_.has_room_to_grow(view.resources ? view.resources->disk_total_bytes / 10 : 0);
+  view.removed = recently_removed(replicator_.members(), now);
   view.peers = replicator_.views(now);
   for (PeerView& peer : view.peers) {
     if (const Link* link = replicator_.link_to(peer.node)) {
@@ -414,7 +469,14 @@ void Replica::Impl::note_storage(View& view) const {
   } else if (group_->full()) {
     view.degraded.push_back({Problem::Code::memory_full, writes_wait});
   }
-  if (!store_.has_room_to_grow(0)) {
+  if (store_.has_room_to_grow(0)) {
+    return;
+  }
+  if (view.resources && view.resources->disk_total_bytes == 0) {
+    view.not_ready.push_back({Problem::Code::directory_missing,
+                              "the data directory was deleted or moved: writes are refused; move "
+                              "it back, or replace this node"});
+  } else {
     view.not_ready.push_back(
         {Problem::Code::disk_full, "the disk is nearly full: writes are refused"});
   }
@@ -454,6 +516,11 @@ void Replica::Impl::note_peers(View& view) const {
     } else if (!peer.connected && !is_refused) {
       view.degraded.push_back({Problem::Code::member_unreachable,
                                cost_of(peer, advice_about(peer, view.peers)), peer.name});
+    }
+    constexpr std::uint64_t day_ms = 86'400'000;
+    if (peer.removal_in_ms && *peer.removal_in_ms <= day_ms) {
+      view.degraded.push_back(
+          {Problem::Code::removal_due, removal_warning(peer.name, *peer.removal_in_ms), peer.name});
     }
   }
   // A node whose first start had no --join serves at once, also if a later start has it.
@@ -521,6 +588,11 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   write_readiness(json, view, round);
   json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));
+  json.key("disk_low").value(view.is_disk_low);
+  if (view.resources) {
+    json.key("disk_free_bytes").value(view.resources->disk_free_bytes);
+    json.key("disk_total_bytes").value(view.resources->disk_total_bytes);
+  }
   const std::string& expelled = replicator_.connections().refused_for_good();
   if (!expelled.empty()) {
     json.key("expelled").value(expelled);
@@ -550,6 +622,8 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
     json.value(std::to_string(node));
   }
   json.end_array();
+  view.write_removed(json);
+  write_broken_links(json, replicator_.links(), now);
   json.key("members").begin_array();
   for (const PeerView& peer : view.peers) {
     json.begin_object();

@@ -23,11 +23,15 @@ std::string damaged_object(std::string_view row) {
 StateDamage::StateDamage(const Store& store, PendingEffects& pending, bool noted)
     : store_(store), pending_(pending), noted_(noted) {
   if (noted_) {
-    pending_.report(Severity::error, text() + "; an earlier start has found this");
+    pending_.report(Severity::error, text_with_keys() + "; an earlier start has found this");
   }
 }
 
 std::string StateDamage::text() const {
+  return "stored data is corrupt: " + store_.known_damage().all().message;
+}
+
+std::string StateDamage::text_with_keys() const {
   const Damage damage = store_.known_damage().all();
   std::vector<std::string> keys;
   for (const std::string& row : damage.rows) {
@@ -45,13 +49,18 @@ std::string StateDamage::text() const {
 
 void StateDamage::update(Effects& effects) {
   if (noted_ == store_.known_damage().any()) {
+    if (noted_ && !has_logged_keys_ && !store_.known_damage().all().rows.empty()) {
+      has_logged_keys_ = true;  // the first read that failed was not that of a key
+      pending_.report(Severity::error, text_with_keys());
+    }
     return;
   }
   noted_ = !noted_;
+  has_logged_keys_ = !store_.known_damage().all().rows.empty();
   effects.facts.push_back(
       {std::string(fact_damage), noted_ ? store_.known_damage().all().message : ""});
   if (noted_) {
-    pending_.report(Severity::error, text());
+    pending_.report(Severity::error, text_with_keys());
   }
 }
 

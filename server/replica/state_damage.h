@@ -21,13 +21,17 @@ class StateDamage {
   // Call this in each tick.
   void update(Effects& effects);
   [[nodiscard]] bool is_noted() const { return noted_; }
-  // Describes the damage for people. Requires that there is damage.
+  // Describes the damage for status and health checks, without names of keys. Requires that there
+  // is damage.
   [[nodiscard]] std::string text() const;
 
  private:
+  [[nodiscard]] std::string text_with_keys() const;  // for the log
+
   const Store& store_;
   PendingEffects& pending_;
   bool noted_;
+  bool has_logged_keys_ = false;
 };
 
 }  // namespace starling::replica

@@ -60,6 +60,7 @@ struct Statistics {
     std::uint64_t writes = 0;
     std::uint64_t connections_rejected = 0;
     std::uint64_t native_requests_shed = 0;
+    std::uint64_t commands_shed = 0;
     std::uint64_t expired_keys = 0;
     std::uint64_t evicted_keys = 0;
   };

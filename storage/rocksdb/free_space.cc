@@ -1,6 +1,7 @@
 #include "storage/rocksdb/free_space.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <ctime>
 #include <sys/statvfs.h>
@@ -33,8 +34,10 @@ std::uint64_t FreeSpace::free_bytes() const {
   const std::int64_t now = std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
   if (now >= next_question_ns_.load(std::memory_order_relaxed)) {
     struct statvfs disk{};
-    if (::statvfs(directory_.c_str(), &disk) == 0) {  // on failure the last value stays
+    if (::statvfs(directory_.c_str(), &disk) == 0) {
       free_bytes_ = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+    } else if (errno == ENOENT) {  // after other errors the last value stays
+      free_bytes_ = 0;             // the open log would accept writes, but no start would find them
     }
     next_question_ns_ = now + between_questions.count();
   }

@@ -91,11 +91,12 @@ StoreResult<std::string> Explainer::why(const ObjectKey& key,
   std::vector<std::string> sentences;
   ObjectType visible = found.visible_type();
   if (json_path && visible != ObjectType::json && visible != ObjectType::none) {
-    return std::unexpected(StoreError{StoreError::Code::refused,
-                                      shown(key.key) + " is no JSON document; leave out the path"});
+    return std::unexpected(
+        StoreError{StoreError::Code::refused,
+                   shown_name(key.key) + " is no JSON document; leave out the path"});
   }
   if (visible == ObjectType::none) {
-    sentences.push_back(shown(key.key) +
+    sentences.push_back(shown_name(key.key) +
                         " does not exist here: no write that this node has seen "
                         "is left standing.");
   }
@@ -309,10 +310,10 @@ std::string Explainer::operation_phrase(const Dot& dot) const {
 void Explainer::removal_sentences(const Cell& cell, std::vector<std::string>& out) const {
   const bool is_flag = cell.name.kind() == CellKind::dw_disable;
   for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
-    out.push_back(
-        (is_flag ? "The flag is off: disabled" : shown(cell.name.subkey()) + " is out: removed") +
-        " by " + operation_phrase(sibling.dot) + "; that wins over every " +
-        (is_flag ? "enable" : "add") + " that has not seen it.");
+    out.push_back((is_flag ? "The flag is off: disabled"
+                           : shown_name(cell.name.subkey()) + " is out: removed") +
+                  " by " + operation_phrase(sibling.dot) + "; that wins over every " +
+                  (is_flag ? "enable" : "add") + " that has not seen it.");
   }
 }
 
@@ -323,7 +324,7 @@ void Explainer::add_sentences(const std::string& hidden, const std::vector<Cell>
     return is_removal(other.name.kind()) && masked_kind(other.name.kind()) == cell.name.kind() &&
            other.name.subkey() == cell.name.subkey() && is_present(other.value);
   });
-  const std::string subject = hidden + (is_flag ? "The flag" : shown(cell.name.subkey()));
+  const std::string subject = hidden + (is_flag ? "The flag" : shown_name(cell.name.subkey()));
   for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
     const std::string write =
         (is_flag ? "enabled by " : "added by ") + operation_phrase(sibling.dot);
@@ -341,10 +342,11 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
     }
     const ObjectType type = object_type(cell.name.kind());
     const std::string hidden = type == visible ? "" : "Hidden: ";
-    const std::string subkey = shown(cell.name.subkey());
+    const std::string subkey = shown_name(cell.name.subkey());
     switch (cell.name.kind()) {
       case CellKind::string_register:
-        register_sentences(hidden + shown(key.key), std::get<DottedCell>(cell.value), false, out);
+        register_sentences(hidden + shown_name(key.key), std::get<DottedCell>(cell.value), false,
+                           out);
         break;
       case CellKind::hash_field:
         register_sentences(hidden + "Field " + subkey, std::get<DottedCell>(cell.value), false,
@@ -360,7 +362,7 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
         break;
       case CellKind::hyperloglog_root:
         for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
-          out.push_back(hidden + shown(key.key) + " was last counted into by " +
+          out.push_back(hidden + shown_name(key.key) + " was last counted into by " +
                         node_name(sibling.dot.origin.node) + " (its operation " +
                         std::to_string(sibling.dot.n) + "), " + seen_phrase(sibling.dot) +
                         "; what several nodes counted is merged.");
@@ -368,7 +370,7 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
         break;
       case CellKind::bitmap_root:
         for (const Sibling& sibling : std::get<DottedCell>(cell.value).siblings()) {
-          out.push_back(hidden + "A bit of " + shown(key.key) + " was last written by " +
+          out.push_back(hidden + "A bit of " + shown_name(key.key) + " was last written by " +
                         node_name(sibling.dot.origin.node) + " (its operation " +
                         std::to_string(sibling.dot.n) + "), " + seen_phrase(sibling.dot) +
                         "; the bits of several nodes are merged.");
@@ -380,7 +382,8 @@ void Explainer::sentences_of(const ObjectKey& key, const std::vector<Cell>& cell
       case CellKind::hyperloglog_chunk:  // written together with the root
         break;
       case CellKind::mv_register:
-        register_sentences(hidden + shown(key.key), std::get<DottedCell>(cell.value), true, out);
+        register_sentences(hidden + shown_name(key.key), std::get<DottedCell>(cell.value), true,
+                           out);
         break;
       case CellKind::string_totals:
         totals_sentences(hidden.empty() ? "it" : "the hidden string",

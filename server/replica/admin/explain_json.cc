@@ -34,7 +34,7 @@ StoreResult<bool> Explainer::json_sentences(const ObjectKey& key, std::string_vi
   if (matches.size() > max_matches) {
     out.push_back("Only the first " + std::to_string(max_matches) + " matches are shown.");
   } else if (matches.empty()) {
-    out.push_back(shown(key.key) + " has no value at " + shown(path_text) +
+    out.push_back(shown_name(key.key) + " has no value at " + shown(path_text) +
                   ": it was never written, or it or a value around it was deleted or replaced.");
   }
   return !matches.empty();

@@ -25,5 +25,6 @@ inline constexpr std::string_view fact_slot_map = "slots";             // see Sl
 inline constexpr std::string_view fact_backup = "backup";              // see LastBackup
 // Describes the damage of the state; empty if there is none.
 inline constexpr std::string_view fact_damage = "damage";
+inline constexpr std::string_view fact_verify = "verify";  // see LastVerify
 
 }  // namespace starling::replica

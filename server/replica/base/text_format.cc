@@ -30,6 +30,18 @@ std::string shown(std::string_view bytes, std::uint64_t whole) {
   return size > beginning.size() ? text + "…" : text;
 }
 
+std::string shown_name(std::string_view bytes) {
+  if (is_utf8(bytes)) {
+    return shown(bytes);
+  }
+  std::string text;
+  for (const char& byte : bytes.substr(0, max_text_shown)) {
+    const bool is_plain = byte >= ' ' && byte <= '~' && byte != '\\';
+    text += is_plain ? std::string(1, byte) : "\\x" + bytes_to_hex({&byte, 1});
+  }
+  return shown(text);
+}
+
 // Civil-from-days (Hinnant, "chrono-Compatible Low-Level Date Algorithms").
 std::string utc(std::uint64_t unix_ms) {
   const std::uint64_t days = unix_ms / 86'400'000;

@@ -17,6 +17,8 @@ inline constexpr std::size_t max_text_shown = 200;
 // The value in quotes or, if it is no text, its number of bytes. `whole`: the full size, if `bytes`
 // is only the beginning of the value.
 [[nodiscard]] std::string shown(std::string_view bytes, std::uint64_t whole = 0);
+// A key, field or member in quotes. If it is no text, its bytes are escaped: "user\xff".
+[[nodiscard]] std::string shown_name(std::string_view bytes);
 // 2026-11-24T12:30:00.123Z
 [[nodiscard]] std::string utc(std::uint64_t unix_ms);
 // a, b and c

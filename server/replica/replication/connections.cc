@@ -127,7 +127,8 @@ void Connections::close_links_to_forgotten(Now now) {
   for (auto next = links_.begin(); next != links_.end();) {
     Link& link = (next++)->second;
     if (link.greeted && members_.has_left(link.node)) {
-      end(link, wire::Goodbye::Reason::ended, "it was forgotten (kvctl forget)", now);
+      end(link, wire::Goodbye::Reason::ended,
+          "it was forgotten (after --away-limit, or by kvctl forget)", now);
     }
   }
 }
@@ -168,14 +169,19 @@ void Connections::refuse_for_good(const std::string& why, const std::string& res
 bool Connections::take_refusal_changed() { return std::exchange(refusal_changed_, false); }
 
 bool Connections::exceeds_away_limit(std::uint64_t node, Now now) const {
+  return until_away_limit_us(node, now) == 0;
+}
+
+std::optional<std::uint64_t> Connections::until_away_limit_us(std::uint64_t node, Now now) const {
   if (config_.away_limit.count() == 0 || links_.has_link_to(node)) {
-    return false;
+    return std::nullopt;
   }
   const auto past = past_links_.find(node);
   const std::uint64_t heard_us =
       std::max(own_.first_tick_us, past == past_links_.end() ? 0 : past->second.last_heard_us);
-  return now.monotonic_us >=
-         heard_us + static_cast<std::uint64_t>(config_.away_limit.count()) * second_us;
+  const std::uint64_t away_us = now.monotonic_us - std::min(now.monotonic_us, heard_us);
+  const auto limit_us = static_cast<std::uint64_t>(config_.away_limit.count()) * second_us;
+  return limit_us - std::min(limit_us, away_us);
 }
 
 const Connections::PastLinks* Connections::past_links(std::uint64_t node) const {

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,8 @@ class Connections {
   [[nodiscard]] bool take_refusal_changed();
   // True if the node has not been heard for --away-limit.
   [[nodiscard]] bool exceeds_away_limit(std::uint64_t node, Now now) const;
+  // The time until then. Empty if the node is connected, or there is no limit.
+  [[nodiscard]] std::optional<std::uint64_t> until_away_limit_us(std::uint64_t node, Now now) const;
   // Null if no link to this member has ended since the start.
   [[nodiscard]] const PastLinks* past_links(std::uint64_t node) const;
   [[nodiscard]] const Partition& partition() const { return partition_; }

@@ -39,6 +39,7 @@ void Heartbeats::on_heartbeat(Link& link, const wire::Heartbeat& message, Now no
   link.ready = message.ready;
   link.has_heartbeat = true;
   link.standing = message.standing;
+  link.resources = message.resources ? message.resources : link.resources;
   link.shard = message.shard;
   features_.note_key_rows(link, message.key_rows);
   join_.consider_goal(link);
@@ -125,6 +126,9 @@ void Heartbeats::send_heartbeat(Link& link, Now now) {
   heartbeat.members_hash = members_.hash();
   heartbeat.ready = own_.is_ready;
   heartbeat.standing = link.announced.standing = standing_;
+  if (std::exchange(link.announced.resources, own_.resources) != own_.resources) {
+    heartbeat.resources = own_.resources;
+  }
   heartbeat.shard = link.announced.shard = group_.shard_tag();
   heartbeat.key_rows = link.announced.key_rows = group_.disk_format().key_rows();
   heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));

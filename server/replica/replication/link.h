@@ -32,8 +32,9 @@ struct Link {
     wire::KeyRows key_rows = wire::KeyRows::off;
     wire::ShardTag shard;
     wire::Standing standing;
-    std::size_t linked = 0;    // the number of our links
-    std::uint64_t clocks = 0;  // the revision of our deadline clocks
+    std::optional<wire::Resources> resources;  // a change waits for the next heartbeat
+    std::size_t linked = 0;                    // the number of our links
+    std::uint64_t clocks = 0;                  // the revision of our deadline clocks
     wire::Usage::Bound bound;
   };
   // Entries to the peer (Pusher).
@@ -114,6 +115,7 @@ struct Link {
   wire::ShardTag shard;
   std::optional<wire::Standing> standing;  // empty before its first heartbeat, and before 0.4.0
   std::vector<std::uint64_t> linked;       // the nodes to which it is connected
+  std::optional<wire::Resources> resources;
   std::uint64_t members_hash = 0;
   VersionVector applied;  // V
   VersionVector durable;  // D
@@ -190,6 +192,7 @@ struct OwnStatus {
   bool is_ready = false;  // it serves clients
   bool is_full = false;   // memory is full or peers are paused: it accepts no entries
   bool is_stopping = false;
+  std::optional<wire::Resources> resources{};  // empty until the shell has measured them
 };
 
 [[nodiscard]] inline std::uint64_t heartbeat_us(const Config& config) {

@@ -8,6 +8,7 @@
 
 #include "crdt/version_vector.h"
 #include "server/replica/replication/peer_breaker.h"
+#include "wire/messages.h"
 #include "wire/shard/fitness.h"
 
 namespace starling::replica {
@@ -42,6 +43,9 @@ struct PeerView {
   // The nodes to which it is connected. Empty: unknown, because it is away or older than 0.3.0.
   std::vector<std::uint64_t> linked;
   Stall stall;
+  std::optional<wire::Resources> resources;  // empty: it is away, or older than 0.4.0
+  // If not connected: the min time until --away-limit removes it. Empty: this node would not do so.
+  std::optional<std::uint64_t> removal_in_ms;
   std::optional<Heard> heard;                  // the last message; empty: none since the start
   std::optional<std::uint64_t> round_trip_us;  // empty: no echo came on this connection
   // Entries in Push messages, including answers to pulls, since this process started.

@@ -222,6 +222,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
         view.ahead_ops = missing_ops(link.applied, group_.applied());
         view.applied = link.applied;
         view.linked = link.linked;
+        view.resources = link.resources;
         view.stall = {link.inflow.stall.stalled_ms(), link.outflow.stall.stalled_ms()};
         view.heard = {(now.monotonic_us - link.timing.last_heard_us) / 1000,
                       link.timing.clock_skew_ms};
@@ -234,6 +235,7 @@ std::vector<PeerView> Replicator::views(Now now) const {
     if (!view.connected) {
       view.behind_ops = missing_ops(group_.applied(), progress_.durable_at(member.node));
       view.sign_of_life = removal_.sign_of_life(member.node);
+      view.removal_in_ms = removal_.removal_in_ms(member.node, now);
       view.dial_problem = dialer_.dial_problem(member.peer_address);
     }
     views.push_back(std::move(view));

@@ -52,6 +52,8 @@ class Replicator {
   // strong keys, returns its link: the caller passes it on.
   [[nodiscard]] const Link* received(PeerReceived& input, Now now);
   void stop(Now now);
+  void set_resources(const wire::Resources& resources) { own_.resources = resources; }
+  [[nodiscard]] const std::optional<wire::Resources>& resources() const { return own_.resources; }
   [[nodiscard]] bool is_stopping() const { return own_.is_stopping; }
   // Does nothing if the connection has ended.
   void send(ConnectionId to, wire::PeerMessage message) {

@@ -93,6 +93,7 @@ void config_resetstat(Call& call) {
       .writes = facts.writes,
       .connections_rejected = facts.connections_rejected,
       .native_requests_shed = facts.native_requests_shed,
+      .commands_shed = call.server.load_shedder().refused(),
       .expired_keys = view.expired_keys,
       .evicted_keys = view.data.evicted_keys,
   };

@@ -235,6 +235,7 @@ void stats_section(Report& out) {
   out.line("rejected_connections", out.facts.connections_rejected - before.connections_rejected);
   out.line("rejected_native_requests",
            out.facts.native_requests_shed - before.native_requests_shed);
+  out.line("rejected_redis_requests", out.server.load_shedder().refused() - before.commands_shed);
   out.line("expired_keys", out.view.expired_keys - before.expired_keys);
   out.line("evicted_keys", out.view.data.evicted_keys - before.evicted_keys);
   zeros(out, {"expired_stale_perc",

@@ -62,7 +62,8 @@ StoreResult<CellValue> Loader::decode(const ObjectKey& object, CellKind kind,
                        "a stored cell of key \"" + std::string(object.key) +
                            "\" does not decode (" + value.error().message +
                            "); the disk is likely corrupt"};
-    store_.known_damage().note(encode_object_prefix(only_group, object), damaged.message);
+    store_.known_damage().note(encode_object_prefix(only_group, object),
+                               "a stored cell does not decode (" + value.error().message + ")");
     return std::unexpected(std::move(damaged));
   }
   return std::move(*value);

@@ -54,7 +54,7 @@ Expected<void> MemberRemoval::forget(const std::vector<std::string>& names, bool
 
 // Only a node that sees most members may forget one. Otherwise two halves of a cluster would forget
 // each other.
-void MemberRemoval::forget_long_away(Now now) {
+std::vector<std::uint64_t> MemberRemoval::removable() const {
   std::size_t active = 0;
   std::vector<std::uint64_t> away;
   for (const wire::Member& member : members_.all()) {
@@ -68,11 +68,22 @@ void MemberRemoval::forget_long_away(Now now) {
   // An absent half of a split may be the only one that takes the writes of its slots (R11.5).
   if (away.size() * 2 >= active ||
       (group_.shard().plan() != nullptr && !mutant("split_forgets_members"))) {
-    return;
+    return {};
   }
-  for (const std::uint64_t node : away) {
-    if (!is_voter(node) && connections_.exceeds_away_limit(node, now) &&
-        is_unreachable_for_all(node, now)) {
+  std::erase_if(away, [&](std::uint64_t node) { return is_voter(node); });
+  return away;
+}
+
+std::optional<std::uint64_t> MemberRemoval::removal_in_ms(std::uint64_t node, Now now) const {
+  if (std::ranges::count(removable(), node) == 0 || link_connected_to(node) != nullptr) {
+    return std::nullopt;
+  }
+  return connections_.until_away_limit_us(node, now).transform([](auto us) { return us / 1000; });
+}
+
+void MemberRemoval::forget_long_away(Now now) {
+  for (const std::uint64_t node : removable()) {
+    if (connections_.exceeds_away_limit(node, now) && is_unreachable_for_all(node, now)) {
       membership_.mark_left(*members_.find(node),
                             "unreachable for longer than --away-limit, and forgotten");
     }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -32,6 +33,8 @@ class MemberRemoval {
   // text for people, no member is forgotten.
   [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names, bool force);
   void forget_long_away(Now now);
+  // As in PeerView. Other members may have heard the node later, and then delay its removal.
+  [[nodiscard]] std::optional<std::uint64_t> removal_in_ms(std::uint64_t node, Now now) const;
   // Fails if a half of a planned split has no members besides `away`.
   [[nodiscard]] Expected<void> check_split_halves(const std::vector<wire::Member>& away) const;
   // The reason to think that a member without a link to this node still runs; empty if there is
@@ -40,6 +43,8 @@ class MemberRemoval {
   [[nodiscard]] bool is_voter(std::uint64_t node) const;
 
  private:
+  // The unreachable members to which --away-limit applies.
+  [[nodiscard]] std::vector<std::uint64_t> removable() const;
   [[nodiscard]] Expected<void> check_majority() const;
   // The unreachable members with this name or node id.
   [[nodiscard]] Expected<std::vector<wire::Member>> unreachable_named(std::string_view name) const;

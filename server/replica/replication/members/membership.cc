@@ -54,7 +54,12 @@ void Membership::learn(const std::vector<wire::Member>& facts) {
     }
     if (member.node != own_.node) {
       report_if_full(member);
+      const bool was_active =
+          members_.find(member.node) != nullptr && !members_.has_left(member.node);
       members_changed_ = members_.merge(member) || members_changed_;
+      if (was_active && members_.has_left(member.node)) {
+        report_removal(member, "forgotten by another member");
+      }
       continue;
     }
     // The peer has other facts about this node, with the same or a higher revision. Only a node
@@ -75,6 +80,10 @@ void Membership::mark_left(wire::Member member, const std::string& why) {
   member.state = wire::MemberState::left;
   member.revision = std::max(member.revision + 1, group_.clock().last());
   members_changed_ = members_.merge(member) || members_changed_;
+  report_removal(member, why);
+}
+
+void Membership::report_removal(const wire::Member& member, const std::string& why) {
   outbox_.report(Severity::warning,
                  "member " + member.name + " (node " + std::to_string(member.node) + ") is " + why +
                      ": it is removed permanently, and its further writes are refused");

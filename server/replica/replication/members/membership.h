@@ -56,6 +56,7 @@ class Membership {
 
  private:
   [[nodiscard]] wire::Member self_facts() const;
+  void report_removal(const wire::Member& member, const std::string& why);
   void report_if_full(const wire::Member& member);
 
   Group& group_;

@@ -126,7 +126,7 @@ bool PeerAdmission::acceptable(Link& link, const wire::Hello& hello, Now now) {
   if (members_.has_left(hello.node) || sealer_.has_ended(hello.origin)) {
     const std::string why =
         members_.has_left(hello.node)
-            ? "it was forgotten (kvctl forget)"
+            ? "it was forgotten (after --away-limit, or by kvctl forget)"
             : "another process has taken over its data directory, or a copy of it";
     const std::string text = "node " + hello.name + " is refused for good: " + why;
     note_conflict(text, now);
