@@ -183,6 +183,7 @@ starling_library(starling_replica
     replica/snapshots/file_backups.cc
     replica/snapshots/filter_walk.cc
     replica/snapshots/last_backup.cc
+    replica/snapshots/last_verify.cc
     replica/feed.cc
     replica/feed_cursor.cc
     replica/log_truncation.cc
@@ -217,6 +218,7 @@ starling_library(starling_replica
     replica/strong/voter_log.cc
     replica/traced_writes.cc
     replica/waiting_requests.cc
+    replica/write_barrier.cc
     replica/shards/guest_links.cc
     replica/shards/guest_messages.cc
     replica/shards/shard_commands.cc
@@ -409,7 +411,7 @@ starling_library(starling_config
 
 # The web page becomes a part of the program.
 set(web_files api.js charts.js cluster.js conflicts.js digests.js dom.js faults.js figures.js format.js index.html
-  keys.js main.js map.js members.js permissions.js shards.js slowlog.js state.js style.css)
+  keys.js main.js map.js members.js permissions.js shards.js slowlog.js state.js style.css value.js)
 list(TRANSFORM web_files PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/http/web/)
 list(APPEND web_files ${STARLING_CHART_JS})
 add_custom_command(OUTPUT web_files.cc DEPENDS ${web_files} ${PROJECT_SOURCE_DIR}/cmake/StarlingWebFiles.cmake VERBATIM
@@ -457,6 +459,7 @@ starling_library(starling_node
     node/meters.cc
     node/node.cc
     node/page_data.cc
+    node/page_value.cc
     node/redis_backend.cc
     node/resources.cc
     node/service_file.cc

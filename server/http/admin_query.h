@@ -10,11 +10,11 @@
 namespace starling::http {
 
 struct AdminQuery {
-  enum class Kind : std::uint8_t { digests, conflicts, why, keys, slow_log };
+  enum class Kind : std::uint8_t { digests, conflicts, why, keys, slow_log, value };
   Kind kind = Kind::digests;
   std::string user{};
   std::uint8_t db = 0;
-  std::string key{};      // of `why`
+  std::string key{};      // of `why` and `value`
   std::string pattern{};  // of `keys`; empty: all
   std::uint64_t cursor = 0;
 };

@@ -23,6 +23,15 @@ void write_report(JsonWriter& json, const replica::MemberReport& report) {
   report.keys ? json.value(*report.keys) : json.null();
 }
 
+void write_resources(JsonWriter& json, const wire::Resources& resources) {
+  json.begin_object();
+  json.key("cpu_cores").value(static_cast<double>(resources.cpu_permille) / 1000);
+  json.key("resident_bytes").value(resources.resident_bytes);
+  json.key("disk_free_bytes").value(resources.disk_free_bytes);
+  json.key("disk_total_bytes").value(resources.disk_total_bytes);
+  json.end_object();
+}
+
 void write_route(JsonWriter& json, const shard::Route& route, const NodeStatus& status) {
   json.begin_object();
   json.key("name").value(route.claim.name);
@@ -72,6 +81,11 @@ void write_peers(JsonWriter& json, const NodeStatus& status) {
     lags.contains(peer.node) ? json.value(lags.at(peer.node)) : json.null();
     json.key("round_trip_us");
     peer.round_trip_us ? json.value(*peer.round_trip_us) : json.null();
+    if (peer.resources) {
+      write_resources(json.key("load"), *peer.resources);
+    } else {
+      json.key("load").null();
+    }
     if (peer.linked.empty()) {
       json.key("links").null();
     } else {

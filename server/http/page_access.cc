@@ -12,6 +12,11 @@ void PageAccess::set_anonymous(PageUser user) {
   anonymous_ = std::move(user);
 }
 
+PageUser PageAccess::anonymous() {
+  const std::lock_guard lock(mutex_);
+  return anonymous_;
+}
+
 std::optional<PageUser> PageAccess::user_for(MHD_Connection* connection, const std::string& remote,
                                              PagePermission wanted) {
   const auto [ask, anonymous] = [&] {

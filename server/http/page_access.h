@@ -40,6 +40,7 @@ class PageAccess {
   // May be called from any thread. Before the first call everybody may read.
   void serve(Ask ask);
   void set_anonymous(PageUser user);
+  [[nodiscard]] PageUser anonymous();
 
   // The user of the login if it has the permission; otherwise the anonymous one, who may lack it,
   // too. nullopt: the connection is suspended, and the library will ask again.

@@ -106,6 +106,14 @@ void PageServer::serve(AskCore ask) {
 
 MHD_Result PageServer::answer(const Request& request) {
   const Route* const route = find_route(request.path);
+  if (route != nullptr && route->query &&
+      request.may_be_cross_site()) {  // before a login is checked
+    parts_.rejections.note(Port::http, Rejection::login, remote_of(request.connection),
+                           "a request from another web page");
+    return send_page(request, {.status = MHD_HTTP_FORBIDDEN,
+                               .body = "a browser gets this only through the web page of this "
+                                       "node; use that page, or curl\n"});
+  }
   const std::optional<PageUser> user =
       route == nullptr || route->permission == nullptr
           ? PageUser()
@@ -162,7 +170,7 @@ std::optional<Page> PageServer::refusal(const Request& request, const Route* rou
                    .body = "this page needs " + std::string(route->needs) +
                            " (HTTP Basic); /livez and /readyz do not\n"});
   }
-  if (!route->shows_data) {
+  if (!route->query) {
     return std::nullopt;
   }
   if (const std::string problem = argument_problem(request); !problem.empty()) {
@@ -172,7 +180,7 @@ std::optional<Page> PageServer::refusal(const Request& request, const Route* rou
   if (!user.has_password && request.may_come_from_elsewhere()) {
     return refuse(Rejection::login, "data is asked for under a name, without a login",
                   {.status = MHD_HTTP_FORBIDDEN,
-                   .body = "this page shows data: use the IP address of the node instead of its "
+                   .body = "this page reads data: use the IP address of the node instead of its "
                            "name, or log in with a password\n"});
   }
   return std::nullopt;
@@ -215,8 +223,11 @@ Page PageServer::page(const Request& request, const PageUser& user) {
     return livez(parts_.board.get());
   }
   if (path == "/readyz") {
-    return request.argument("for") == "reads" ? readyz_for_reads(parts_.board.get())
-                                              : readyz(parts_.board.get());
+    const bool may_see_status =
+        access_.anonymous().status && is_certified(request.connection, parts_.tls);
+    const Detail detail = may_see_status ? Detail::full : Detail::brief;
+    return request.argument("for") == "reads" ? readyz_for_reads(parts_.board.get(), detail)
+                                              : readyz(parts_.board.get(), detail);
   }
   return path == "/health" ? health(facts()) : metrics(facts(), parts_.rejections);
 }

@@ -28,11 +28,23 @@ void write_problems(JsonWriter& json, const replica::View& view) {
   json.end_array();
 }
 
-std::vector<std::string> reasons_not_ready(const Answer& answer) {
+std::string_view brief_text(const replica::Problem& problem) {
+  using enum replica::Problem::Code;
+  return problem.code == corrupt                 ? "stored data is corrupt"
+         : problem.code == checkpoint_failed     ? "the last checkpoint failed"
+         : problem.code == state_transfer_failed ? "the last state transfer failed"
+         : problem.code == expelled              ? "the other members refuse this node for good"
+                                                 : std::string_view(problem.text);
+}
+
+std::vector<std::string> reasons_not_ready(const Answer& answer, Detail detail = Detail::full) {
   if (!answer.snapshot) {
     return {"starting: recovering what the data directory holds"};
   }
-  std::vector<std::string> reasons = answer.snapshot->view.not_ready_reasons();
+  std::vector<std::string> reasons;
+  for (const replica::Problem& problem : answer.snapshot->view.not_ready) {
+    reasons.emplace_back(detail == Detail::full ? problem.text : brief_text(problem));
+  }
   if (answer.age > silent) {
     reasons.emplace_back("the core does not answer");
   }
@@ -311,6 +323,16 @@ void write_core_metrics(MetricsText& text, const NodeStatus& snapshot) {
   text.gauge("starling_data_damaged",
              "1 if the node has found corruption in its state files, such as a wrong checksum.")
       .sample(std::uint64_t{view.has_damaged_data ? 1u : 0u});
+  text.gauge(
+      "starling_last_verify_age_seconds",
+      "Time since `kvctl verify` last found this node intact and equal to a majority; absent "
+      "if it never has.");
+  if (view.verify_age_ms) {
+    text.sample(*view.verify_age_ms / 1000);
+  }
+  text.gauge("starling_disk_low",
+             "1 if the node will refuse writes before another tenth of its disk is used.")
+      .sample(std::uint64_t{view.is_disk_low ? 1u : 0u});
   text.gauge("starling_log_position", "Number of the last record of the log.")
       .sample(view.log_position);
   text.gauge("starling_log_bytes", "Size of the log on the disk, about.").sample(view.log_bytes);
@@ -442,8 +464,8 @@ Page livez(const Answer& answer) {
   return {.body = "alive\n"};
 }
 
-Page readyz(const Answer& answer) {
-  const auto reasons = reasons_not_ready(answer);
+Page readyz(const Answer& answer, Detail detail) {
+  const auto reasons = reasons_not_ready(answer, detail);
   if (reasons.empty()) {
     return {.body = "ready\n"};
   }
@@ -454,13 +476,13 @@ Page readyz(const Answer& answer) {
   return page;
 }
 
-Page readyz_for_reads(const Answer& answer) {
+Page readyz_for_reads(const Answer& answer, Detail detail) {
   const NodeStatus* const status = answer.snapshot.get();
   if (status != nullptr && status->view.ready_for_reads && !status->stopping &&
       answer.age <= silent) {
     return {.body = "ready for reads\n"};
   }
-  return readyz(answer);
+  return readyz(answer, detail);
 }
 
 Page health(const Facts& facts) {
@@ -490,6 +512,7 @@ Page health(const Facts& facts) {
     write_problems(json, snapshot->view);
     write_load(json, facts);
     write_peers(json, *snapshot);
+    snapshot->view.write_removed(json);
     write_data(json, *snapshot);
     write_shards(json, *snapshot);
     if (snapshot->view.strong) {

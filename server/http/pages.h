@@ -27,13 +27,18 @@ struct Facts {
   double start_unix_seconds = 0;
 };
 
+// `brief` is for a visitor who may not read /health: reasons quote no error of the storage or of a
+// member, because these may name a key.
+enum class Detail : bool { brief, full };
+
 // Liveness: 503 only if the core is stuck, and so the process should be restarted.
 [[nodiscard]] Page livez(const StatusBoard::Answer& answer);
 // Readiness: 200 if a load balancer should send clients to this node. It does not depend on a
 // majority of nodes.
-[[nodiscard]] Page readyz(const StatusBoard::Answer& answer);
+[[nodiscard]] Page readyz(const StatusBoard::Answer& answer, Detail detail = Detail::brief);
 // The same, but a full disk does not count.
-[[nodiscard]] Page readyz_for_reads(const StatusBoard::Answer& answer);
+[[nodiscard]] Page readyz_for_reads(const StatusBoard::Answer& answer,
+                                    Detail detail = Detail::brief);
 [[nodiscard]] Page health(const Facts& facts);
 // The faults since the start, in JSON.
 [[nodiscard]] Page faults(const StatusBoard::Answer& answer);

@@ -71,4 +71,16 @@ bool Request::may_come_from_elsewhere() const {
   return !is_address && name != "localhost" && (tls == nullptr || tls->tls_session == nullptr);
 }
 
+// Browsers send Sec-Fetch-Site only with TLS and to the loopback. Elsewhere our page proves its
+// origin by a header that other origins cannot add without a CORS preflight, which is refused.
+bool Request::may_be_cross_site() const {
+  if (const std::string_view site = header(connection, "Sec-Fetch-Site"); !site.empty()) {
+    return site != "same-origin" && site != "none";
+  }
+  const std::string_view agent = header(connection, MHD_HTTP_HEADER_USER_AGENT);
+  const bool is_browser = !header(connection, "Origin").empty() ||
+                          (agent.starts_with("Mozilla/") && !agent.contains("PowerShell/"));
+  return is_browser && header(connection, "X-Requested-With").empty();
+}
+
 }  // namespace starling::http

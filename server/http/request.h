@@ -26,6 +26,9 @@ struct Request {
   // then read the answer in the browser of somebody who may use this listener. Such a request names
   // that host, and has no TLS, because the browser would refuse our certificate for it.
   [[nodiscard]] bool may_come_from_elsewhere() const;
+  // True if a browser may have sent it for a page of another origin, as for an <img> there. Such a
+  // page cannot read the answer, but the browser adds its stored login and certificate.
+  [[nodiscard]] bool may_be_cross_site() const;
 };
 
 }  // namespace starling::http

@@ -13,7 +13,6 @@ struct Route {
   std::string_view path;
   PagePermission permission = nullptr;      // null: everybody may read it, without a certificate
   std::string_view needs{};                 // that permission, for people
-  bool shows_data = false;                  // keys or values
   std::optional<AdminQuery::Kind> query{};  // empty: the core has no part in it
 };
 

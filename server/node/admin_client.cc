@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "server/node/page_data.h"
+#include "server/node/page_value.h"
 #include "server/resp/access/native_permissions.h"
 
 namespace starling {
@@ -64,6 +65,8 @@ void AdminClient::ask(const http::AdminQuery& query, Done done) {
     request({CommandCode::conflicts, 0, {}, {}, max_conflicts}, std::move(done));
   } else if (query.kind == keys) {
     done(find_keys(redis_.backend(), *user, query));
+  } else if (query.kind == value) {
+    done(read_value(redis_, *user, query));
   } else if (query.kind == slow_log) {
     done(slow_log_json(redis_.slow_log()));
   } else if (may_explain(*user, query.key)) {

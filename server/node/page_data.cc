@@ -20,12 +20,6 @@ resp::Denial denial_of(const resp::User& user, TwoWords words) {
   return user.check(*resp::command_of(words), words).denial;
 }
 
-bool may_read_key(const resp::User& user, std::string_view key) {
-  return std::ranges::any_of(user.selectors, [&](const resp::Selector& selector) {
-    return selector.allows_key(key, {.reads = true});
-  });
-}
-
 std::string keys_json(const replica::KeyPage& page, std::int64_t now_ms) {
   JsonWriter json;
   json.begin_object();
@@ -56,6 +50,12 @@ http::PageUser page_user(const resp::User& user) {
           .why = sees_data || denial_of(user, {"crdt.why", ""}) != resp::Denial::command,
           .keys = denial_of(user, {"scan", "0"}) == resp::Denial::none,
           .slow_log = denial_of(user, {"slowlog", "get"}) == resp::Denial::none};
+}
+
+bool may_read_key(const resp::User& user, std::string_view key) {
+  return std::ranges::any_of(user.selectors, [&](const resp::Selector& selector) {
+    return selector.allows_key(key, {.reads = true});
+  });
 }
 
 bool may_explain(const resp::User& user, std::string_view key) {

@@ -12,6 +12,7 @@
 namespace starling {
 
 [[nodiscard]] http::PageUser page_user(const resp::User& user);
+[[nodiscard]] bool may_read_key(const resp::User& user, std::string_view key);
 [[nodiscard]] bool may_explain(const resp::User& user, std::string_view key);
 
 // Runs on: main thread. Continues a scan for a few milliseconds, and leaves out the keys that the

@@ -221,6 +221,45 @@ def scenario_page_with_data(lab):
 
 
 @in_own_network
+def scenario_page_with_values(lab):
+    """the page shows a value of each type in its form, the beginning of a large one, and the resources of each member"""
+    a, b = lab.cluster("a", "b")
+    with contextlib.closing(Connection(b.doors["resp"], 2)) as client:
+        for command in ("HSET hash z 1 a " + MARKUP.replace(" ", "/"), "ZADD zset 2 low 10 high -inf lowest", "SADD set y x",
+                        "XADD stream 1-1 f one", "XADD stream 2-1 f two g three", "PFADD hll x y z", "SETBIT bits 1 1",
+                        'JSON.SET json $ {"id":12345678901234567}', "CRDT.RWADD rwset ada", "CRDT.DWENABLE dwflag",
+                        "RPUSH list " + " ".join(map(str, range(250, 0, -1)))):
+            client.ask(*command.encode().split())
+        client.ask(b"MSET", b"text", b"two\nlines", b"bytes", b"\xff\x00", b"long", b"x" * 100_000)
+        client.ask(b"RPUSH", b"huge", b"x" * (2 << 20))
+    b.ok("flag", "flag", "on")
+    b.ok("mv", "mvreg", "one")
+    b.wait_converged()
+    with Browser() as browser:
+        browser.open(f"http://{a.doors['http']}/")
+        browser.shows("#subtitle", "cluster")
+        for key, rows in {"hash": [["a", MARKUP.replace(" ", "/")], ["z", "1"]], "set": [["x"], ["y"]], "rwset": [["ada"]],
+                          "zset": [["0", "lowest", "-inf"], ["1", "low", "2"], ["2", "high", "10"]], "mvreg": [["one"]],
+                          "stream": [["2-1", "f: two\ng: three"], ["1-1", "f: one"]],
+                          "list": [[str(i), str(250 - i)] for i in range(100)]}.items():
+            search(browser, key, button="explain")
+            browser.shows("#value", f"{key} ({key})")
+            check_equal(browser.rows("#value"), rows, f"the rows of a {key}")
+            browser.keep(f"value_{key}")
+        check_contains(browser.text("#value"), "the first 100 of 250 elements", "a long list")
+        for key, part in {"text": "two\nlines", "bytes": r"\xff\x00", "long": "the beginning of 100,000 bytes", "bits": "@",
+                          "hll": "about 3 distinct", "json": '{\n  "id": 12345678901234567\n}', "flag": "(flag)\n\non",
+                          "dwflag": "(dwflag)\n\non", "missing": "does not exist", "huge": "too large for the page"}.items():
+            search(browser, key, button="explain")
+            browser.shows("#value", part)
+        check_equal(browser.run("return document.images.length"), 0, "elements that a value has made")
+        for name, cpu, memory, disk in browser.rows("#resources"):
+            check(cpu.endswith(" %") and memory.endswith(" MiB") and " of " in disk, f"the resources of {name}: {cpu}, {memory}, {disk}")
+        b.kill()
+        eventually(lambda: browser.rows("#resources")[1] == ["b"] + ["unknown"] * 3, "a dead member has no figures")
+
+
+@in_own_network
 def scenario_page_with_shards_and_strong_keys(lab):
     """the page shows the leaders and keys of all shards, and a broken link and a dead member of another shard"""
     cluster = ShardedCluster(lab, shards=2, members=2)
@@ -259,8 +298,7 @@ def scenario_top(lab):
     nodes = json.loads(a.ok("top", "-o", "json"))["nodes"]
     check_equal([node["name"] for node in nodes], ["a", "b"], "members of kvctl top")
     b.kill()
-    eventually(lambda: "partitioned" in a.ok("top"), "the dead member is noticed")
-    check_contains(a.ok("top"), "no answer", "kvctl top with a dead member")
+    eventually(lambda: "no answer from b" in a.ok("top"), "the dead member is noticed")
 
 
 def scenario_top_with_changing_members(lab):

@@ -2,7 +2,8 @@
 
 // fetch() refuses an address with a login, so the login of the page's address goes into a header.
 const address = new URL(document.baseURI);
-const headers = address.username ? { Authorization: `Basic ${btoa(unescape(`${address.username}:${address.password}`))}` } : {};
+const login = address.username ? { Authorization: `Basic ${btoa(unescape(`${address.username}:${address.password}`))}` } : {};
+const headers = { ...login, 'X-Requested-With': 'fetch' };  // tells the node that no foreign page asks
 
 export const loginSeconds = 120;  // a request waits while the browser asks for a login
 

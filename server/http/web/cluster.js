@@ -25,7 +25,7 @@ function shardOf(shard) {
 
 // `members` and `links` are those of this node's shard.
 export function clusterOf(health) {
-  const self = { name: health.name, node: health.node, isSelf: true, connected: true, fitness: health.fitness, lag_seconds: health.lag_seconds };
+  const self = { name: health.name, node: health.node, isSelf: true, connected: true, fitness: health.fitness, lag_seconds: health.lag_seconds, load: health.load };
   const peers = health.peers.toSorted(byName).map((peer) => ({ ...peer }));
   const members = [self, ...peers];
   for (const member of members) {
@@ -38,7 +38,7 @@ export function clusterOf(health) {
     member.tone = toneOf(member);
   }
   const shards = (health.shards ?? []).map(shardOf);
-  return { peers, members, links: linksBetween(members), shards, otherShards: shards.filter(({ name }) => name !== health.shard) };
+  return { removed: health.removed, peers, members, links: linksBetween(members), shards, otherShards: shards.filter(({ name }) => name !== health.shard) };
 }
 
 // For each fitness but 'fit': a badge, and the rest of a sentence about the member.

@@ -1,7 +1,8 @@
-// The key browser: a search, and why a key has its value.
+// The key browser: a search, the value of a key, and why it has that value.
 import { get } from './api.js';
 import { find, make, showRows, soft } from './dom.js';
 import { duration, forUrl, plural, readable } from './format.js';
+import { valueParts } from './value.js';
 
 const keysAtATime = 100;
 const secondsAtATime = 3;
@@ -9,18 +10,22 @@ const secondsAtATime = 3;
 let search = null;  // the latest one; answers to earlier ones are dropped
 let question = null;  // the same for `explain`
 let shard = null;
+let mayExplain = false;
 
 // A click on the button explains the key.
 export const keyButton = (db, key) => make('button', { type: 'button', class: 'link', 'data-query': `db=${db}&key=${forUrl(key)}` }, readable(key));
 
+const whyParts = (why) =>
+  [make('h3', {}, 'Why ', make('code', {}, readable(why.key)), ' has its value'), make('ul', {}, ...why.sentences.map((one) => make('li', {}, one)))];
+
 async function explain(query) {
   question = query;
-  const parts = await get(`/why?${query}`).then(
-    (why) => [make('h3', {}, 'Why ', make('code', {}, readable(why.key)), ' has its value'), make('ul', {}, ...why.sentences.map((one) => make('li', {}, one)))],
-    (error) => [make('p', {}, error.message)]);
+  const ask = (path, partsOf) => get(`${path}?${query}`).then(partsOf).catch((error) => [make('p', {}, error.message)]);
+  const [value, why] = await Promise.all([ask('/value', valueParts), mayExplain ? ask('/why', whyParts) : []]);
   if (question !== query) return;
-  find('#why').replaceChildren(...parts);
-  find('#why').scrollIntoView({ block: 'nearest' });
+  find('#value').replaceChildren(...value);
+  find('#why').replaceChildren(...why);
+  find('#value').scrollIntoView({ block: 'nearest' });
 }
 
 function showFound({ db, keys, cursor }, problem) {
@@ -54,6 +59,7 @@ async function searchFurther() {
 
 export function configureKeys(user, shardName) {
   shard = shardName;
+  mayExplain = user.why;
   find('#search').elements.find.disabled = !user.keys;
   find('#search').elements.explain.disabled = !user.why;
 }

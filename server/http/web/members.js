@@ -1,8 +1,8 @@
-// The table of the members.
+// The tables of the members and of their resources.
 import { labelsOf, unfitness } from './cluster.js';
 import { digestOf } from './digests.js';
-import { badge, make, showRows, small, soft } from './dom.js';
-import { count, duration, listed, plural } from './format.js';
+import { badge, make, showNote, showRows, small, soft } from './dom.js';
+import { count, dateAndTime, duration, listed, percent, plural, size } from './format.js';
 
 function stateOf(member) {
   const role = member.isLeader ? badge('', 'leader') : member.isVoter && badge('', 'voter');
@@ -29,7 +29,14 @@ function roundTripAndClock(member) {
   return [member.round_trip_us === null ? '' : duration(member.round_trip_us / 1e6), `${member.clock_skew_ms > 0 ? '+' : ''}${count(member.clock_skew_ms)} ms`];
 }
 
-export function showMembers({ members, links }) {
+function resourcesOf({ load }) {
+  if (!load) return [soft('unknown'), soft('unknown'), soft('unknown')];
+  return [percent(load.cpu_cores), size(load.resident_bytes), `${size(load.disk_free_bytes)} of ${size(load.disk_total_bytes)}`];
+}
+
+export function showMembers({ members, links, removed }) {
+  showRows('#resources', members.map((member) => [make('b', {}, member.label), ...resourcesOf(member)]));
+  showNote('#members', removed.map(({ name, at }) => `${name} was removed at ${dateAndTime(at)}.`).join(' '));
   showRows('#members', members.map((member) => [
     [make('b', {}, member.label), small(member.isSelf ? 'this node' : member.address)],
     stateOf(member), missingLinksOf(member, links), lagOf(member), ...roundTripAndClock(member), digestOf(member),

@@ -90,11 +90,10 @@ wire::Result NativeCommands::run(replica::Transaction& transaction, const wire::
   session.db = command.db;
   std::string out;
   ReplyWriter reply(out);
-  reply.limit(server_.options().max_reply_bytes);
-  reply.on_overflow([&] {
-    transaction.fail(
-        {StoreError::Code::too_large, reply_too_large(server_.options().max_reply_bytes)});
-  });
+  const std::size_t max_bytes = std::min(max_reply_bytes_, server_.options().max_reply_bytes);
+  reply.limit(max_bytes);
+  reply.on_overflow(
+      [&] { transaction.fail({StoreError::Code::too_large, reply_too_large(max_bytes)}); });
   Call call{server_, session, *found, args, reply, &transaction, command.db};
   found->run(call);
   if (const auto& error = transaction.error()) {

@@ -2,6 +2,9 @@
 // requests.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+
 #include "server/replica/objects/commands.h"
 #include "server/resp/server.h"
 
@@ -10,7 +13,9 @@ namespace starling::resp {
 // Runs on: main thread.
 class NativeCommands final : public replica::RedisCommands {
  public:
-  explicit NativeCommands(Server& server) : server_(server) {}
+  // `max_reply_bytes` applies if it is below the limit of the server.
+  explicit NativeCommands(Server& server, std::size_t max_reply_bytes = SIZE_MAX)
+      : server_(server), max_reply_bytes_(max_reply_bytes) {}
   // Only commands that name keys. The answer has the bytes of a reply in RESP2; an error reply
   // becomes a wire::Error, which refuses the whole request.
   [[nodiscard]] wire::Result run(replica::Transaction& transaction,
@@ -20,6 +25,7 @@ class NativeCommands final : public replica::RedisCommands {
 
  private:
   Server& server_;
+  std::size_t max_reply_bytes_;
 };
 
 }  // namespace starling::resp

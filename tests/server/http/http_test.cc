@@ -123,7 +123,7 @@ TEST_CASE("the core answers questions of the page, and others are served meanwhi
   CHECK(refused.starts_with("HTTP/1.1 503"));
   CHECK(refused.ends_with("no conflicts today\n"));
   RawSocket slow(bench.port);
-  slow.send("GET /digests HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+  slow.send("GET /digests HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
   while (!later) {
     CHECK(bench.get("/livez").ends_with("alive\n"));
   }
