@@ -124,6 +124,8 @@ starling_library(starling_cli
     commands/user_command.cc
     commands/value_commands.cc
     commands/health/verify.cc
+    commands/health/vote.cc
+    commands/health/wait.cc
     migrate/export/export_command.cc
     migrate/export/export_file.cc
     migrate/export/export_pages.cc

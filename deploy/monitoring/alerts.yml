@@ -80,7 +80,9 @@ groups:
           summary: 'The last backup of {{ $labels.cluster }} {{ $labels.shard }} is {{ $value | humanizeDuration }} old'
           description: 'Check the job that runs `kvctl backup`. The rule expects one a day.'
       - alert: StarlingDiskNearlyFull
-        expr: starling_disk_free_bytes / starling_disk_size_bytes < 0.1
+        expr: >  # the first line is for nodes before 0.4.0
+          starling_disk_free_bytes / starling_disk_size_bytes < 0.1
+          or (starling_disk_free_bytes / starling_disk_size_bytes and starling_disk_low == 1)
         for: 5m
         labels: {severity: critical}
         annotations:
@@ -98,6 +100,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has corrupt data on its disk'
           description: 'Suspect the disk. `kvctl repair` copies the data of another member.'
+      # A node that `kvctl verify` has never passed has no such metric, and no alert.
+      - alert: StarlingVerifyTooOld
+        expr: starling_last_verify_age_seconds > 8 * 86400
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The data of {{ $labels.instance }} was last verified {{ $value | humanizeDuration }} ago'
+          description: 'The weekly `kvctl verify --repair` has not run, or has found a fault that it cannot repair. See its output.'
       - alert: StarlingWritesStall
         expr: rate(starling_write_stall_seconds_total[5m]) > 0.05
         for: 5m

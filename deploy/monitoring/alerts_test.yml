@@ -143,3 +143,20 @@ tests:
           - {labels: '{alertname="StarlingServiceKeysFail",subject="bad"}', value: 1}
           - {labels: '{alertname="StarlingServiceDropsMessages",subject="bad"}', value: 1}
           - {labels: '{alertname="StarlingServiceDropsMessages",subject="new"}', value: 1}
+  - name: a weekly verify, and a small disk with a large reserve
+    interval: 1m
+    input_series:
+      - {series: 'starling_last_verify_age_seconds{instance="good"}', values: '604800+60x60'}
+      - {series: 'starling_last_verify_age_seconds{instance="bad"}', values: '700000+60x60'}
+      - {series: 'starling_disk_size_bytes{instance="good"}', values: '100x60'}
+      - {series: 'starling_disk_size_bytes{instance="bad"}', values: '100x60'}
+      - {series: 'starling_disk_free_bytes{instance="good"}', values: '50x60'}
+      - {series: 'starling_disk_free_bytes{instance="bad"}', values: '50x60'}
+      - {series: 'starling_disk_low{instance="good"}', values: '0x60'}
+      - {series: 'starling_disk_low{instance="bad"}', values: '1x60'}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1h
+        exp_samples:
+          - {labels: '{alertname="StarlingVerifyTooOld",instance="bad"}', value: 1}
+          - {labels: '{alertname="StarlingDiskNearlyFull",instance="bad"}', value: 1}

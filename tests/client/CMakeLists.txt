@@ -24,6 +24,7 @@ starling_test(test_client LABEL unit
     selection_test.cc
     session_calls_test.cc
     slot_imports_test.cc
+    vote_test.cc
     fake_server.cc
   DEPS starling_client starling_cli starling_wire)
 # As in client/CMakeLists.txt: g++ 12 does not see that Asio frees its coroutine frames with the function that fits.

@@ -215,7 +215,7 @@ def scenario_a_member_that_died(lab):
     (of_b,) = json.loads(a.http("/health")[1])["peers"]
     check(not of_b["connected"] and of_b["last_heard_ms"] > 2000, f"/health: {of_b}")
     check_equal([problem["code"] for problem in json.loads(a.http("/health")[1])["problems"]], ["member_unreachable"], "codes of /health")
-    check_contains(a.ok("status"), " ms ago", "status")
+    check_contains(a.ok("status"), " s ago", "status")
     check_contains(a.ok("status"), f"b is unreachable ({b.doors['peer']}: Connection refused)", "status")
     a.restart()
     check_equal(a.metric_of("b", "last_heard_seconds"), None, "when a heard b, before it was started")

@@ -1,13 +1,17 @@
 """Damaged state files: how a node reports them, and how it repairs its state from a peer."""
 
 import concurrent.futures
+import contextlib
 import json
 import random
+import re
+import shlex
 import subprocess
 import threading
 
-from harness import check, check_contains, check_equal, eventually, need_program
+from harness import BIN, ROOT, check, check_contains, check_equal, eventually, need_program
 from power_cuts import Resp
+from resp_client import Connection
 
 KEYS = 20_000
 SMALL_TABLES = ("--state-file-bytes", "64K", "--checkpoint-bytes", "256K", "--memory", "64MiB")
@@ -124,6 +128,30 @@ def scenario_verify_names_damage(lab):
     eventually(lambda: "an earlier start has found this" in a.log(), "the next start logs the damage, too")
 
 
+def scenario_damage_names_no_key(lab):
+    """only the log names corrupt keys; without a login, /readyz does not even quote the error"""
+    a = lab.node("a", "--no-preload")
+    values = random.Random(3)
+    with Resp(a) as client:
+        client.ask_all([(b"SET", b"key %d" % i, values.randbytes(200)) for i in range(3000)])
+    a.digest()  # a checkpoint
+    a.stop()
+    table = max(tables(a), key=lambda one: one.stat().st_size)
+    with table.open("r+b") as file:
+        file.seek(table.stat().st_size // 2)
+        file.write(bytes(64))
+    a.start()
+    with contextlib.closing(Connection(a.doors["resp"], 2)) as client:
+        for i in range(3000):
+            client.ask(b"GET", b"key %d" % i)
+    eventually(lambda: re.search(r"first seen at .*key \d", a.log()), "the log names a corrupt key")
+    eventually(lambda: "stored data is corrupt" in a.http("/faults")[1], "the fault is listed")
+    for path in "/readyz", "/readyz?for=reads", "/health", "/faults", "/metrics":
+        check(not re.search(r"key \d", a.http(path)[1]), f"{path} names a key: {a.http(path)[1][:500]}")
+    a.ok("redis", "ACL", "SETUSER", "default", ">secret")
+    eventually(lambda: "stored data is corrupt\n" in a.http("/readyz")[1], "/readyz gives only the kind of the problem")
+
+
 def change_stored_text(node, old, new):
     """Changes a row of a stopped node as bad memory would: its checksums are right afterwards."""
     need_program("ldb", "rocksdb-tools")
@@ -169,3 +197,51 @@ def scenario_verify_beside_writes(lab):
     check_equal(found["diverged"], [{"db": 0, "key": "quiet", "between": ["a", "b"]}], "the keys that have diverged")
     checkpoints = a.metrics()["starling_checkpoints_total"] - before
     check(checkpoints <= 10, f"verify has caused {checkpoints:.0f} checkpoints")
+
+
+def plant(nodes, node, old, new):
+    node.stop()
+    change_stored_text(node, old, new)
+    node.start()
+    for one in nodes:
+        eventually(lambda: all(member["state"] == "up" for member in one.status()["members"]) and one.is_ready(), "all are connected")
+
+
+def scenario_majority_repairs(lab):
+    """the weekly unit repairs the outvoted member beside writes, also if it asks that one; without a majority it only reports"""
+    need_program("systemd-analyze", "systemd")
+    units = [lab.path / f"kvctl-verify.{kind}" for kind in ("service", "timer")]
+    for unit in units:
+        unit.write_text((ROOT / "deploy/package" / unit.name).read_text().replace("/usr/bin/", f"{BIN}/"))
+    done = subprocess.run(["systemd-analyze", "verify", "--man=no", *units], capture_output=True, text=True, timeout=60)
+    check_equal((done.returncode, [line for line in done.stderr.splitlines() if "kvctl-verify" in line]), (0, []), "findings of systemd")
+    weekly = shlex.split(re.search(r"ExecStart=\S+ (.*) \$VERIFY_OPTIONS", units[0].read_text()).group(1))
+    age = "starling_last_verify_age_seconds"
+
+    a, b, c = nodes = lab.cluster("a", "b", "c")
+    a.ok("set", "quiet", "the right text")
+    a.wait_converged()
+    plant(nodes, a, b"the right text", b"the wrong text")
+    check_equal(json.loads(b.kvctl("verify", "-o", "json").stdout)["outvoted"], ["a"], "the outvoted members")
+    check_contains(b.fails(6, "wait", "converged", "--timeout", "2s"), "a (equal version, DIFFERENT digest)", "wait converged")
+    c.stop()
+    check_contains(a.fails(6, *weekly), "no intact member is in a majority", "one against one")
+    c.start()
+    check_equal([(node.ok("get", "quiet")[4:9], age in node.metrics()) for node in nodes],
+                [("wrong", False), ("right", False), ("right", False)], "values and metrics before a repair")  # fmt: skip
+    eventually(lambda: all(member["state"] == "up" for node in nodes for member in node.status()["members"]), "c is back")
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(churn, b, stop)
+        try:
+            said = a.ok(*weekly)
+        finally:
+            stop.set()
+        writer.result()
+    check_contains(said, "repairing a from", "the output")
+    check_equal([node.ok("get", "quiet") for node in nodes], ["the right text"] * 3, "the values after the repair")
+    plant(nodes, b, b"the right text", b"the other text")
+    plant(nodes, c, b"the right text", b"the third text")
+    check(all(node.metrics()[age] < 600 for node in nodes), "each member keeps the time of the clean run")
+    a.fails(6, *weekly)
+    check_equal([node.ok("get", "quiet")[4:9] for node in nodes], ["right", "other", "third"], "the values without a majority")

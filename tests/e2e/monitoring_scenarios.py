@@ -39,6 +39,7 @@ def scenario_metrics_of_alerts_and_dashboard(lab):
     promtool("check", "rules", lab.path / "panels.yml")
 
     a, _ = lab.cluster("a", "b")
+    a.ok("verify")
     a.ok("strong", "voters", "a")
     eventually(lambda: "starling_strong_quorum" in a.metrics(), "a has the metrics of strong keys")
     with contextlib.closing(Connection(a.doors["resp"], 2)) as client:

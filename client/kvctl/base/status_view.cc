@@ -56,6 +56,20 @@ void infer_fields_of_old_node(StatusView& view) {
   }
 }
 
+void add_membership_news(const Json& document, StatusView& view) {
+  for (const Json& link : document.value("broken_links", Json::array())) {
+    if (link.is_array() && link.size() == 2 && link[0].is_string() && link[1].is_string()) {
+      view.broken_links.push_back(fmt::format("{} and {} are not connected to each other",
+                                              link[0].get<std::string>(),
+                                              link[1].get<std::string>()));
+    }
+  }
+  for (const Json& member : document.value("removed", Json::array())) {
+    view.removals.push_back(
+        fmt::format("{} was removed at {}", text(member, "name"), text(member, "at")));
+  }
+}
+
 StrongView parse_strong(const Json& object) {
   StrongView strong{text(object, "leader"),
                     number(object, "term", 0),
@@ -236,6 +250,10 @@ Expected<StatusView> parse_status(std::string_view json) {
     view.has_join = truth(document, "has_join");
   }
   view.disk_full = truth(document, "disk_full");
+  view.disk_low = truth(document, "disk_low");
+  view.disk_free_bytes = number(document, "disk_free_bytes", -1);
+  view.disk_total_bytes = number(document, "disk_total_bytes", -1);
+  add_membership_news(document, view);
   view.expelled = text(document, "expelled");
   if (!document.contains("disk_full")) {
     infer_fields_of_old_node(view);

@@ -98,6 +98,12 @@ struct StatusView {
   std::optional<StrongView> strong;       // empty if the cluster has no voters
   std::optional<ShardView> shard;
   std::optional<bool> has_join;  // --join names another node; a node before 0.4.0 does not tell
+  bool disk_low = false;         // writes are refused before another tenth of the disk is used
+  std::int64_t disk_free_bytes = -1;  // -1: the node does not tell
+  std::int64_t disk_total_bytes = -1;
+  // Sentences about two other members without a link, and about the removals of the last week.
+  std::vector<std::string> broken_links;
+  std::vector<std::string> removals;
 
   // The digest that more than half of the reachable members have, at the version of the asked node.
   [[nodiscard]] std::optional<std::string> majority_digest() const;

@@ -43,7 +43,8 @@ std::vector<CommandSpec> cluster_commands() {
        .summary = "wait until all reachable members have converged",
        .positionals = {{.name = "converged", .kind = ArgKind::word, .words = "converged"}},
        .options = {{"--all", "", "exit with 9 if a member is unreachable"}},
-       .details = "Converged members have equal version vectors and equal digests. Unreachable "
+       .details = "Converged members have equal version vectors and equal digests. While clients "
+                  "write, it is enough that each has all writes from before the call. Unreachable "
                   "members are listed. Exit code 6 if the others have not converged after "
                   "--timeout (10s), with the names of those that lag.",
        .examples = "kvctl wait converged --all --timeout 30s",
@@ -229,11 +230,17 @@ std::vector<CommandSpec> cluster_commands() {
        .group = "Cluster",
        .summary = "check all stored data, and compare the members",
        .positionals = {},
-       .options = {{"--rate", "MIB", "limit reads to this many MiB per second (64)"}},
-       .details = "Reads every row at the addressed node and at all members that it is connected "
-                  "to, while they serve. Lists keys whose rows are corrupt or missing, and keys "
-                  "that stay different. Exit code 0 if there are none, else 6.",
-       .examples = "kvctl verify\nkvctl verify --rate 10",
+       .options = {{"--rate", "MIB", "limit reads to this many MiB per second (64)"},
+                   {"--repair", "",
+                    "repair one member that a majority outvotes, and verify again"}},
+       .details =
+           "Reads every row at the addressed node and at all members that it is connected "
+           "to, while they serve. Lists keys whose rows are corrupt or missing, and keys "
+           "that stay different. Exit code 0 if there are none, else 6. A member is "
+           "outvoted if more than half of all members agree on a key that it has differently. "
+           "--repair changes nothing if any key lacks such a majority, and waits for the repair "
+           "for --timeout (1h).",
+       .examples = "kvctl verify\nkvctl verify --rate 10 --repair",
        .run = run_verify,
        .scope = Scope::shard},
       {.name = "repair",

@@ -1,5 +1,4 @@
-// Commands about a node or the cluster: status, wait, forget, partition, heal, health,
-// raise-format.
+// Commands about a node or the cluster: status, forget, partition, heal, health, raise-format.
 #include <algorithm>
 #include <cstdio>
 #include <future>
@@ -37,6 +36,13 @@ std::string styled_state(const std::string& state, std::size_t width) {
                       : state == "left"                     ? Style::dim
                                                             : Style::bad;
   return styled(style, padded(state, width));
+}
+
+std::string time_ago(std::int64_t ms) {
+  return ms < 1000        ? fmt::format("{} ms ago", ms)
+         : ms < 120'000   ? fmt::format("{} s ago", ms / 1000)
+         : ms < 7'200'000 ? fmt::format("{} min ago", ms / 60'000)
+                          : fmt::format("{} h ago", ms / 3'600'000);
 }
 
 std::string format_line(const StatusView& view) {
@@ -103,6 +109,9 @@ void print_status(const StatusView& view, bool wants_digests) {
   for (const std::string& reason : view.reasons) {
     print_line(fmt::format("  {}", escaped(reason)));
   }
+  for (const std::string& link : view.broken_links) {
+    print_line(fmt::format("  {}", escaped(link)));
+  }
   if (wants_digests) {
     print_digest(view);
   }
@@ -128,10 +137,9 @@ void print_status(const StatusView& view, bool wants_digests) {
                     fmt::format("\n{}  {}  state      lags by  ahead by  heard       data",
                                 padded("member", name_width), padded("client", client_width))));
   for (const MemberView& member : view.members) {
-    const std::string last_heard = member.self ? "-"
-                                   : member.last_heard_ms < 0
-                                       ? "never"
-                                       : fmt::format("{} ms ago", member.last_heard_ms);
+    const std::string last_heard = member.self                ? "-"
+                                   : member.last_heard_ms < 0 ? "never"
+                                                              : time_ago(member.last_heard_ms);
     // A node forgets at a restart which operations the others had confirmed.
     const auto count = [&](std::int64_t ops) {
       return member.self || member.last_heard_ms >= 0 ? std::to_string(ops) : "?";
@@ -141,6 +149,9 @@ void print_status(const StatusView& view, bool wants_digests) {
         padded(escaped(member.client), client_width),
         styled_state(member.self ? "this node" : member.state, 9), count(member.behind_ops),
         count(member.ahead_ops), last_heard, data_of_member(view, member) + unfitness_of(member)));
+  }
+  for (const std::string& removal : view.removals) {
+    print_line(styled(Style::dim, escaped(removal)));
   }
 }
 
@@ -152,33 +163,6 @@ std::vector<std::string> names(const StatusView& view, bool (*pick)(const Member
     }
   }
   return list;
-}
-
-// Lists the reachable members that are not known to be equal, each with its difference.
-std::string laggards(const StatusView& view) {
-  std::string list;
-  for (const MemberView& member : view.members) {
-    if (member.self || !member.reachable() || member.converged) {
-      continue;
-    }
-    list += fmt::format("{}{}", list.empty() ? "" : "; ", member.name);
-    if (member.behind_ops > 0 || member.ahead_ops > 0) {
-      list += fmt::format(" (lacks {} ops of {}, has {} it lacks)", member.behind_ops, view.name,
-                          member.ahead_ops);
-    } else if (member.version_equal && !member.digest.empty() && !view.digest.empty() &&
-               member.digest != view.digest) {
-      list += " (equal version, DIFFERENT digest)";
-    } else {
-      list += " (has the same writes; its digest was not ready in time)";
-    }
-  }
-  return list;
-}
-
-bool knows_of_nothing_missing(const StatusView& view) {
-  return std::ranges::all_of(view.members, [](const MemberView& member) {
-    return !member.reachable() || member.version_equal;
-  });
 }
 
 int change_links(Session& session, const Invocation& call, CommandCode code, std::string_view done,
@@ -214,53 +198,6 @@ std::vector<std::string> members_in_state(Session& session, std::string_view sta
     }
   }
   return names;
-}
-
-// `last` is the latest status that the node has sent.
-Failure not_converged(Session& session, StatusView last) {
-  // A member that does not answer delays the digests. The status without them still tells which
-  // members lag.
-  const auto plain = ask(session, {.code = CommandCode::status}, {.deadline = 500ms});
-  if (auto view = plain ? parse_status(*plain) : errors::unavailable(plain.error().message); view) {
-    view->digest = last.digest;
-    last = std::move(*view);
-  }
-  const std::string why = last.reasons.empty() ? "" : ": " + escaped(last.reasons.front());
-  const std::string who = last.stalled.empty() ? laggards(last) : escaped(last.stalled);
-  return {.exit = exit_unhealthy,
-          .code = "not_converged",
-          .what = fmt::format("wait: not converged after {} ms: {}",
-                              session.globals().timeout_or(10s).count(),
-                              last.name.empty() ? "the node has not answered"
-                              : !last.ready     ? last.name + " is not ready" + why
-                              : !who.empty()    ? who
-                                                : "no member answered in time"),
-          .where = fmt::format("{} ({})", session.where(), last.name),
-          .cause = "writes are still coming in, a link is cut, or a node is slow",
-          .advice = "see `kvctl status`; `kvctl heal` restores cut links"};
-}
-
-int report_convergence(const Globals& globals, const Invocation& call, const StatusView& last,
-                       std::chrono::milliseconds took) {
-  const auto equal = names(last, [](const MemberView& m) { return m.reachable(); });
-  const auto away = names(last, [](const MemberView& m) { return m.is_unreachable(); });
-  const int exit = !away.empty() && call.has("--all") ? exit_member_unreachable : exit_ok;
-  if (globals.json) {
-    print_line(Json{
-        {"converged", true},
-        {"after_ms", took.count()},
-        {"digest", last.digest},
-        {"members", equal},
-        {"unreachable",
-         away}}.dump());
-    return exit;
-  }
-  const auto listed = [](const std::vector<std::string>& list) {
-    return escaped(fmt::format("{}", fmt::join(list, ", ")));
-  };
-  print_line(fmt::format("converged after {} ms: {}{}", took.count(), listed(equal),
-                         away.empty() ? "" : "; not reachable: " + listed(away)));
-  return exit;
 }
 
 }  // namespace
@@ -299,56 +236,6 @@ int run_status(Session& session, const Invocation& call) {
   }
   has_printed ? print_late_digests(*view) : print_status(*view, digests);
   return exit_ok;
-}
-
-int run_wait(Session& session, const Invocation& call) {
-  const Globals& globals = session.globals();
-  if (call.args.front() != "converged") {
-    return fail(globals, usage_failure(fmt::format("wait: cannot wait for '{}'", call.args.front()),
-                                       "kvctl wait converged --timeout 30s"));
-  }
-  const auto begin = Clock::now();
-  const auto end = begin + globals.timeout_or(10s);
-  auto pause = 20ms;
-  StatusView last;
-  // A digest costs each member a checkpoint and a read of all cells, which delays the missing
-  // operations. So it is requested only when nothing seems to be missing.
-  bool with_digest = false;
-  for (;;) {
-    const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(end - Clock::now());
-    const auto answer = ask(session,
-                            {.code = CommandCode::status,
-                             .db = 0,
-                             .key = {},
-                             .args = {},
-                             .number = with_digest ? 1 : 0},
-                            {.deadline = std::max<std::chrono::milliseconds>(left, 1ms)});
-    if (!answer && answer.error().code != ErrorCode::timeout && last.members.empty()) {
-      return fail(globals, session, "wait", answer.error());
-    }
-    if (answer) {
-      auto view = parse_status(*answer);
-      if (!view) {
-        return fail(globals, malformed_reply("wait", view.error().message, session.where()));
-      }
-      last = std::move(*view);
-      if (with_digest && last.ready && last.converged) {
-        break;
-      }
-      const bool is_news =
-          !std::exchange(with_digest, last.ready && knows_of_nothing_missing(last));
-      if (with_digest && is_news) {
-        continue;
-      }
-    }
-    if (Clock::now() + pause >= end) {
-      return fail(globals, not_converged(session, std::move(last)));
-    }
-    std::this_thread::sleep_for(pause);
-    pause = std::min<std::chrono::milliseconds>(pause * 2, 200ms);
-  }
-  const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(Clock::now() - begin);
-  return report_convergence(globals, call, last, took);
 }
 
 int run_raise_format(Session& session, const Invocation& call) {

@@ -314,10 +314,10 @@ class Node:
         while True:
             done = self.kvctl("wait", "converged", "--all", "-o", "json", "--timeout", f"{seconds}s", timeout=seconds + 30)
             check(done.returncode in (0, 9), f"kvctl wait converged on {self.name}: {done.returncode}: {done.stderr}")
-            unreachable = sorted(json.loads(done.stdout)["unreachable"])
-            if unreachable == sorted(absent):
+            told = json.loads(done.stdout)
+            if sorted(told["unreachable"]) == sorted(absent) and told["digest"]:  # without a digest, newer writes are on their way
                 return
-            check(time.monotonic() < end, f"members that {self.name} does not reach: expected {sorted(absent)}, got {unreachable}")
+            check(time.monotonic() < end, f"expected equal digests, and that {self.name} misses {sorted(absent)}; got {told}")
             time.sleep(0.3)  # a member that has just started, or whose link was just healed, may not be connected yet
 
     def export(self):

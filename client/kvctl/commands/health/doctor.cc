@@ -4,6 +4,7 @@
 #include <filesystem>
 #include <sys/timex.h>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -17,6 +18,7 @@
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/health/service_findings.h"
 #include "client/kvctl/commands/health/strong_advice.h"
+#include "common/tls/certificate.h"
 #include "common/try.h"
 #include "wire/messages.h"
 
@@ -45,6 +47,7 @@ class Examination {
       check_members(*view);
       check_certificate(*view);
     }
+    check_client_certificate();
     check_clock();
     if (is_paused_) {
       return std::move(findings_);  // the port for Redis clients would not answer
@@ -53,7 +56,7 @@ class Examination {
       check_load(*redis);
       check_security_files(*redis);
       check_client_limit(*redis);
-      check_directory(*redis);
+      check_directory(*redis, view.value_or(StatusView()));
       check_services(*redis);
       if (view && view->members.size() > 1) {
         check_strong_keys(*redis, *view);
@@ -80,7 +83,13 @@ class Examination {
     if (view.shard && !view.shard->slots.empty()) {
       fine(view.shard->text());
     }
-    is_disk_full_ = view.disk_full;
+    for (const std::string& link : view.broken_links) {
+      trouble(link,
+              "check the network between them; their writes pass through other members meanwhile");
+    }
+    for (const std::string& removal : view.removals) {
+      fine(removal);
+    }
   }
 
   // The status of a node does not show CLIENT PAUSE.
@@ -141,7 +150,24 @@ class Examination {
       return;
     }
     // The reasons of the node name a certificate that expires soon.
-    fine("the certificate expires at " + view.certificate_expires);
+    fine("the certificate of the node expires at " + view.certificate_expires);
+  }
+
+  // As at a node, the last tenth of the lifetime is a warning.
+  void check_client_certificate() {
+    const std::string path = session_.globals().tls.value_or(Tls()).certificate;
+    const auto chain = tls::read_certificates(read_whole(path).value_or(""));
+    if (!chain || chain->empty()) {
+      return;
+    }
+    const auto& first = *std::ranges::min_element(*chain, {}, &tls::Certificate::ends);
+    std::string text = fmt::format("the client certificate {} expires at {:%FT%TZ}", path,
+                                   fmt::gmtime(std::chrono::system_clock::to_time_t(first.ends)));
+    if (std::chrono::system_clock::now() > first.ends - (first.ends - first.begins) / 10) {
+      trouble(std::move(text), "renew it: kvctl cert sign --client NAME");
+    } else {
+      fine(std::move(text));
+    }
   }
 
   void check_clock() {
@@ -175,12 +201,12 @@ class Examination {
   }
 
   void check_load(RedisConnection& redis) {
-    const auto info = redis.call({"INFO", "errorstats", "stats"});
+    const auto info = redis.call({"INFO", "stats"});
     if (!info) {
       unchecked("the load", info.error());
       return;
     }
-    const std::int64_t refused = number_behind(info->text, "errorstat_TRYAGAIN:count=") +
+    const std::int64_t refused = number_behind(info->text, "rejected_redis_requests:") +
                                  number_behind(info->text, "rejected_native_requests:");
     if (refused == 0) {
       return;
@@ -223,41 +249,41 @@ class Examination {
     }
   }
 
-  void check_directory(RedisConnection& redis) {
+  // The node measures its disk, because the same path may exist on another machine.
+  void check_free_space(const std::string& directory, const StatusView& view) {
+    if (view.disk_total_bytes < 0) {
+      trouble("the free space could not be checked: a node before 0.4.0 does not tell it",
+              "see starling_disk_free_bytes in its /metrics");
+    } else if (view.disk_total_bytes > 0) {  // else its reasons say that the directory is missing
+      const std::string free = fmt::format(
+          "{} of {} are free at {}", human_bytes(static_cast<std::uint64_t>(view.disk_free_bytes)),
+          human_bytes(static_cast<std::uint64_t>(view.disk_total_bytes)), directory);
+      view.disk_low
+          ? trouble(free, "free disk space: the node refuses writes before the disk is full")
+          : fine(free);
+    }
+  }
+
+  void check_directory(RedisConnection& redis, const StatusView& view) {
     const auto named = setting(redis, "dir");
     if (!named) {
       unchecked("the data directory", named.error());
       return;
     }
     const std::string& directory = *named;
-    if (!directory.empty() && std::filesystem::path(directory).is_relative()) {
-      trouble("the data directory could not be checked: the node names it only as " + directory,
-              "upgrade the node, or start it with an absolute --data");
+    check_free_space(directory, view);
+    if (std::filesystem::path(directory).is_relative()) {
       return;
     }
     std::error_code error;
-    const auto space = std::filesystem::space(directory, error);
+    using std::filesystem::perms;
+    const perms open_to_others = std::filesystem::status(directory, error).permissions() &
+                                 (perms::group_all | perms::others_all);
     if (error == std::errc::permission_denied) {
       trouble(fmt::format("the data directory could not be checked: {}: {}", directory,
                           error.message()),
               "run `kvctl doctor` as the user of kvd, on its machine");
-      return;
-    }
-    if (directory.empty() || error) {
-      fine("the data directory is on another machine: run `kvctl doctor` there, too");
-      return;
-    }
-    const std::string free = fmt::format("{} of {} are free at {}", human_bytes(space.available),
-                                         human_bytes(space.capacity), directory);
-    if (is_disk_full_ || space.available < space.capacity / 10) {
-      trouble(free, "free disk space: the node refuses writes before the disk is full");
-    } else {
-      fine(free);
-    }
-    using std::filesystem::perms;
-    const perms open_to_others = std::filesystem::status(directory, error).permissions() &
-                                 (perms::group_all | perms::others_all);
-    if (!error && open_to_others != perms::none) {
+    } else if (!error && open_to_others != perms::none) {
       trouble("other users of this machine may enter the data directory",
               "chmod 0700 " + directory);
     }
@@ -311,7 +337,6 @@ class Examination {
   Session& session_;
   std::vector<Finding> findings_;
   bool is_paused_ = false;
-  bool is_disk_full_ = false;  // the node says so; its reserve may be more than a tenth
 };
 
 }  // namespace

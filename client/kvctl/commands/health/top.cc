@@ -178,20 +178,29 @@ std::string links_of(const StatusView& status, bool is_short) {
 std::string headline(const std::vector<Report>& reports) {
   std::size_t members = 0;
   std::vector<std::string> not_ready;
-  bool is_split = false;
+  std::vector<std::string> silent;
+  bool is_split = false;  // two members that answer have no link
   bool moves = false;
+  bool lacks_links = false;
+  const auto answers = [&](const MemberView& member) {
+    return std::ranges::any_of(reports, [&](const Report& report) {
+      return report.answered() && report.status.node == member.node;
+    });
+  };
   for (const Report& report : reports) {
     if (report.is_replaced) {
       continue;
     }
     ++members;
-    is_split = is_split || !report.answered();
-    if (report.answered() && !report.status.ready_for_writes) {
+    if (!report.answered()) {
+      silent.push_back(escaped(report.status.name));
+    } else if (!report.status.ready_for_writes) {
       not_ready.push_back(escaped(report.status.name));
     }
     for (const MemberView& member : report.status.members) {
       if (!is_replaced(report.status, member)) {
-        is_split = is_split || !member.reachable();
+        is_split = is_split || (!member.reachable() && answers(member));
+        lacks_links = lacks_links || !member.reachable();
         moves = moves || member.behind_ops + member.ahead_ops > 0;
       }
     }
@@ -202,15 +211,23 @@ std::string headline(const std::vector<Report>& reports) {
   if (std::ranges::none_of(reports, &Report::answered)) {
     return cluster + styled(Style::bad, "no member answers");
   }
-  if (!not_ready.empty()) {
-    return cluster +
-           styled(Style::bad, fmt::format("{}not ready: {}", is_split ? "partitioned; " : "",
-                                          fmt::join(not_ready, ", ")));
-  }
+  std::vector<std::string> faults;
   if (is_split) {
-    return cluster + styled(Style::warn,
-                            "partitioned; all sides accept writes, which merge through other "
-                            "members or when the links are back");
+    faults.emplace_back("partitioned");
+  }
+  if (!silent.empty()) {
+    faults.push_back(fmt::format("no answer from {}", fmt::join(silent, ", ")));
+  } else if (lacks_links && !is_split) {
+    faults.emplace_back("some members are unreachable");
+  }
+  if (!not_ready.empty()) {
+    faults.push_back(fmt::format("not ready: {}", fmt::join(not_ready, ", ")));
+  } else if (is_split && silent.empty()) {
+    faults.emplace_back("all members serve clients, and their writes merge later");
+  }
+  if (!faults.empty()) {
+    return cluster + styled(not_ready.empty() && silent.empty() ? Style::warn : Style::bad,
+                            fmt::format("{}", fmt::join(faults, "; ")));
   }
   return cluster + styled(Style::good, moves ? "connected, writes are replicating"
                                              : "connected, all have the same writes");
@@ -266,6 +283,9 @@ std::vector<std::string> frame_lines(const std::vector<Report>& reports,
     for (const std::string& reason : report.status.reasons) {
       problems.push_back(fmt::format("{}: {}", escaped(report.status.name), escaped(reason)));
     }
+  }
+  for (const std::string& removal : reports.front().status.removals) {
+    problems.push_back(escaped(removal));
   }
   if (const Report& asked = reports.front(); !asked.load.empty()) {
     lines.emplace_back();

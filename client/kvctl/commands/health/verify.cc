@@ -1,8 +1,12 @@
-// The command verify: reads all stored data at every member and compares it.
+// The command verify: reads all stored data at every member, compares it, and lets a majority
+// repair one member.
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
-#include <ranges>
+#include <expected>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -16,10 +20,13 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/health/member_comparison.h"
+#include "client/kvctl/commands/health/vote.h"
+#include "common/try.h"
 
 namespace starling::cli {
 namespace {
 
+using namespace std::chrono_literals;
 using Json = nlohmann::ordered_json;
 
 std::string field_text(const Json& line, const char* name) {
@@ -30,28 +37,39 @@ std::string field_text(const Json& line, const char* name) {
 }
 
 struct Findings {
+  std::vector<MemberCheck> members;  // that were read
+  std::vector<std::string> unreachable;
+  Vote vote;
   Json damaged = Json::array();
   Json diverged = Json::array();
   std::set<std::string> lagging;  // members that could not be compared
 
   [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
   [[nodiscard]] bool is_valid() const { return is_intact() && lagging.empty(); }
+  [[nodiscard]] bool is_repairable() const {
+    return !vote.outvoted.empty() && vote.source && members[*vote.source].problems().empty();
+  }
 };
 
-void print_as_json(const std::vector<MemberCheck>& members, const Findings& findings) {
+// `repaired` describes a repair before these findings; null if there was none.
+void print_as_json(const Findings& findings, const Json& repaired) {
+  Json outvoted = Json::array();
+  for (const std::size_t member : findings.vote.outvoted) {
+    outvoted.push_back(findings.members[member].name());
+  }
   Json read = Json::array();
-  for (const MemberCheck& member : members) {
+  for (const MemberCheck& member : findings.members) {
     read.push_back({{"name", member.name()}, {"cells", member.cells()}});
   }
-  const Json all{{"sound", findings.is_valid()},
-                 {"read", read},
-                 {"damaged", findings.damaged},
-                 {"diverged", findings.diverged},
-                 {"lagging", findings.lagging}};
+  const Json all{{"sound", findings.is_valid()}, {"read", read},
+                 {"damaged", findings.damaged},  {"diverged", findings.diverged},
+                 {"lagging", findings.lagging},  {"unreachable", findings.unreachable},
+                 {"outvoted", outvoted},         {"repaired", repaired}};
   print_line(all.dump());
 }
 
-void print_as_text(const std::vector<MemberCheck>& members, const Findings& findings) {
+void print_as_text(const Findings& findings) {
+  const std::vector<MemberCheck>& members = findings.members;
   for (const Json& line : findings.damaged) {
     print_line(escaped(fmt::format("{}: {}{}", field_text(line, "member"),
                                    line.contains("key") ? field_text(line, "key") + ": " : "",
@@ -65,8 +83,17 @@ void print_as_text(const std::vector<MemberCheck>& members, const Findings& find
   for (const MemberCheck& member : members) {
     print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
   }
+  for (const std::string& name : findings.unreachable) {
+    print_line(escaped(name + ": unreachable, and not checked"));
+  }
+  for (const std::size_t member : findings.vote.outvoted) {
+    print_line(escaped(members[member].name() + " is outvoted by a majority of the members"));
+  }
   if (findings.is_valid()) {
-    print_line(members.size() > 1 ? "no corruption, and all are equal" : "no corruption");
+    print_line(members.size() == 1 ? "no corruption"
+               : findings.unreachable.empty()
+                   ? "no corruption, and all are equal"
+                   : "no corruption, and those that were read are equal");
   }
 }
 
@@ -82,14 +109,125 @@ Failure failure_of(const Findings& findings, Session& session) {
             .advice =
                 "`kvctl health` at that node says why; verify again after `kvctl wait converged`"};
   }
-  return {.exit = exit_unhealthy,
-          .code = "damaged",
-          .what = "verify: stored data is corrupt or has diverged",
-          .where = session.where(),
-          .cause = "a faulty disk or faulty memory",
-          .advice =
-              "a node that detects corruption copies the state of another member automatically; "
-              "for any other node, run `kvctl -n NODE repair`"};
+  return {
+      .exit = exit_unhealthy,
+      .code = "damaged",
+      .what = "verify: stored data is corrupt or has diverged",
+      .where = session.where(),
+      .cause = "a faulty disk or faulty memory",
+      .advice =
+          findings.diverged.empty()
+              ? "a node that detects corruption copies the state of another member automatically"
+          : findings.is_repairable()
+              ? "`kvctl verify --repair` repairs one outvoted member in each run"
+              : "no intact member is in a majority for all these keys; choose the one with the "
+                "correct "
+                "values, and run `kvctl -n NODE repair --from NAME` at each wrong one"};
+}
+
+// Reads all members. Compares the first with all others, and these with each other only if any key
+// differs.
+std::expected<void, CheckError> compare_all(Findings& findings) {
+  std::vector<MemberCheck>& members = findings.members;
+  TRY(read_members(members));
+  std::vector<ComparedPair> pairs;
+  for (std::size_t one = 0; one < members.size() && (one == 0 || !findings.diverged.empty());
+       ++one) {
+    for (std::size_t other = one + 1; other < members.size(); ++other) {
+      auto found = TRY(compare_members(members[one], members[other]));
+      if (!found.lagging.empty()) {
+        findings.lagging.insert(found.lagging);
+      }
+      for (const std::string& key : found.diverged) {
+        Json line = Json::parse(key);
+        line["between"] = {members[one].name(), members[other].name()};
+        findings.diverged.push_back(std::move(line));
+      }
+      pairs.push_back({one, other, std::move(found)});
+    }
+  }
+  findings.vote = count_votes(pairs, members.size(), members.size() + findings.unreachable.size());
+  return {};
+}
+
+Failure failure_at(Session& session, const Error& error) {
+  return describe(error, "verify", session.where(), session.greeted());
+}
+
+std::expected<StatusView, Failure> status_at(Session& session) {
+  const auto answer = session.client().call<std::string>({.code = CommandCode::status});
+  if (!answer) {
+    return std::unexpected(failure_at(session, answer.error()));
+  }
+  auto view = parse_status(*answer);
+  if (!view) {
+    return std::unexpected(malformed_reply("verify", view.error().message, session.where()));
+  }
+  return std::move(*view);
+}
+
+std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
+  const StatusView view = TRY(status_at(session));
+  Findings findings;
+  findings.members = checks_of(session, view, rate);
+  for (const MemberView& member : view.members) {
+    if (member.is_unreachable() || (!member.self && member.client.empty())) {
+      findings.unreachable.push_back(member.name);
+    }
+  }
+  const auto done = compare_all(findings);
+  if (!done) {
+    return std::unexpected(failure_at(done.error().member->session(), done.error().error));
+  }
+  for (const MemberCheck& member : findings.members) {
+    for (Json problem : member.problems()) {
+      problem["member"] = member.name();
+      findings.damaged.push_back(std::move(problem));
+    }
+  }
+  return findings;
+}
+
+// Returns when the member has the state of the source.
+std::expected<void, Failure> repair_member(const MemberCheck& wrong, const std::string& source) {
+  Session& session = wrong.session();
+  const auto failure = [&](int exit, const char* code, const std::string& what,
+                           std::string advice) {
+    return std::unexpected(Failure{.exit = exit,
+                                   .code = code,
+                                   .what = "verify: " + wrong.name() + " is outvoted, but " + what,
+                                   .where = session.where(),
+                                   .cause = {},
+                                   .advice = std::move(advice)});
+  };
+  const StatusView before = TRY(status_at(session));
+  if (!before.has_join.has_value()) {
+    return failure(exit_refused, "refused", "a node before 0.4.0 would copy any member",
+                   "upgrade it, or run `kvctl repair` there");
+  }
+  if (const auto begun =
+          session.client().execute({{.code = CommandCode::repair, .args = {source}}});
+      !begun) {
+    return std::unexpected(failure_at(session, begun.error()));
+  }
+  const auto end = std::chrono::steady_clock::now() + session.globals().timeout_or(1h);
+  for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(200ms)) {
+    if (const auto view = status_at(session); view && view->ready_for_writes) {
+      return {};
+    }
+  }
+  return failure(exit_timeout, "timeout", "its repair has not ended in time",
+                 "the repair continues; `kvctl status` there shows its progress");
+}
+
+// For starling_last_verify_age_seconds. A report that fails, as at a node before 0.4.0, leaves the
+// age as it is.
+void report_clean_run(const Findings& findings) {
+  if (findings.is_valid() && findings.members.size() > findings.unreachable.size()) {
+    for (const MemberCheck& member : findings.members) {
+      (void)member.session().client().execute({{.code = CommandCode::verify, .args = {"clean"}}});
+    }
+  }
 }
 
 }  // namespace
@@ -105,45 +243,32 @@ int run_verify(Session& session, const Invocation& call) {
     }
     rate = *rate_option;
   }
-  const auto answer = session.client().call<std::string>({.code = CommandCode::status});
-  if (!answer) {
-    return fail(globals, session, "verify", answer.error());
-  }
-  const auto view = parse_status(*answer);
-  if (!view) {
-    return fail(globals, malformed_reply("verify", view.error().message, session.where()));
-  }
-  std::vector<MemberCheck> members = checks_of(session, *view, rate);
-  if (const auto read = read_members(members); !read) {
-    return fail(globals, read.error().member->session(), "verify", read.error().error);
-  }
-  Findings findings;
-  for (MemberCheck& other : members | std::views::drop(1)) {
-    const auto found = compare_members(members.front(), other);
-    if (!found) {
-      return fail(globals, found.error().member->session(), "verify", found.error().error);
+  auto findings = examine(session, rate);
+  Json repaired;
+  if (findings && findings->is_repairable() && call.has("--repair")) {
+    const MemberCheck& wrong = findings->members[findings->vote.outvoted.front()];
+    const std::string& source = findings->members[findings->vote.source.value_or(0)].name();
+    if (!globals.json) {
+      print_as_text(*findings);
+      print_line(escaped(fmt::format("repairing {} from {}", wrong.name(), source)));
+      (void)flush_output();
     }
-    if (!found->lagging.empty()) {
-      findings.lagging.insert(found->lagging);
+    if (const auto done = repair_member(wrong, source); !done) {
+      return fail(globals, done.error());
     }
-    for (const std::string& key : found->diverged) {
-      Json line = Json::parse(key);
-      line["between"] = {members.front().name(), other.name()};
-      findings.diverged.push_back(std::move(line));
-    }
+    repaired = {{"member", wrong.name()}, {"from", source}, {"diverged", findings->diverged}};
+    findings = examine(session, rate);
   }
-  for (const MemberCheck& member : members) {
-    for (Json problem : member.problems()) {
-      problem["member"] = member.name();
-      findings.damaged.push_back(std::move(problem));
-    }
+  if (!findings) {
+    return fail(globals, findings.error());
   }
+  report_clean_run(*findings);
   if (globals.json) {
-    print_as_json(members, findings);
-    return findings.is_valid() ? exit_ok : exit_unhealthy;
+    print_as_json(*findings, repaired);
+    return findings->is_valid() ? exit_ok : exit_unhealthy;
   }
-  print_as_text(members, findings);
-  return findings.is_valid() ? exit_ok : fail(globals, failure_of(findings, session));
+  print_as_text(*findings);
+  return findings->is_valid() ? exit_ok : fail(globals, failure_of(*findings, session));
 }
 
 }  // namespace starling::cli
