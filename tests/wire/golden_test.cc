@@ -199,7 +199,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 28;  // lines of the next tests
+  constexpr std::size_t others = 32;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -260,6 +260,20 @@ TEST_CASE("the fields of fitness keep their positions, and messages of 0.3.0 hav
         decode_peer(unhex(kept_as(name + ", before fitness")).substr(frame_header_size));
     REQUIRE(earlier);
     CHECK_FALSE(std::get<Heartbeat>(*earlier).standing);
+    CHECK(hex(encode(*earlier)) == kept_as(name));
+  }
+}
+
+TEST_CASE("the resources keep their positions, and earlier heartbeats have none") {
+  Heartbeat heartbeat;
+  heartbeat.resources = {
+      .cpu_permille = 1, .resident_bytes = 2, .disk_free_bytes = 3, .disk_total_bytes = 4};
+  check(std::vector<std::pair<std::string, PeerMessage>>{{"heartbeat with resources", heartbeat}});
+  for (const std::string name : {"heartbeat", "heartbeat of a shard", "heartbeat with fitness"}) {
+    const auto earlier =
+        decode_peer(unhex(kept_as(name + ", before resources")).substr(frame_header_size));
+    REQUIRE(earlier);
+    CHECK_FALSE(std::get<Heartbeat>(*earlier).resources);
     CHECK(hex(encode(*earlier)) == kept_as(name));
   }
 }
