@@ -93,6 +93,9 @@ struct Entry {
   // The context of its trace, which every node passes on as it is; empty if no trace is recorded.
   std::string trace;
   bool is_blocking_pop = false;  // written by BLPOP or the like (decision 0021)
+  // Not 0 in each entry of a long command that has several: the command began `part_start - 1` ops
+  // before this entry.
+  std::uint32_t part_start = 0;
   // Not 0 if its kills evict keys: the sum of their sizes (R12.2).
   std::uint64_t evicted_bytes = 0;
 
@@ -151,6 +154,8 @@ struct ParsedEntry {
 // The ops of an entry without its stream, which is gone once the origin is sealed. The contexts of
 // removals and the origins in resets have no meaning then.
 [[nodiscard]] std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes);
+// The same with the timestamp and the extensions. Origin, dots and dependencies have no meaning.
+[[nodiscard]] std::expected<Entry, EntryError> decode_without_stream(std::string_view bytes);
 void advance_stream(OriginStream& stream, const ParsedEntry& parsed, std::string_view bytes);
 
 // The number of ops in an encoded entry. It needs no stream, so the causal delivery check can find

@@ -23,6 +23,8 @@ inline constexpr std::uint64_t trace_tag = 4;
 inline constexpr std::uint64_t blocking_pop_tag = 6;
 // An extension that marks an entry of evictions, with a varint of the evicted bytes.
 inline constexpr std::uint64_t eviction_tag = 8;
+// An extension that marks a part of a long command, with Entry::part_start as a varint.
+inline constexpr std::uint64_t part_tag = 10;
 
 // The low bits of an op's first byte; the high bits are flags.
 enum class EntryOpCode : std::uint8_t {

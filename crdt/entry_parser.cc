@@ -97,6 +97,7 @@ class EntryParser {
     mark_expired(entry.ops);
     entry.is_blocking_pop = is_blocking_pop_;
     entry.evicted_bytes = evicted_bytes_;
+    entry.part_start = part_start_;
     entry.trace.clear();
     if (!trace_.empty()) {
       entry.trace = trace_;
@@ -222,6 +223,8 @@ class EntryParser {
         is_blocking_pop_ = true;
       } else if (tag == eviction_tag) {
         evicted_bytes_ = ByteReader(bytes).varint();
+      } else if (tag == part_tag) {
+        part_start_ = static_cast<std::uint32_t>(ByteReader(bytes).varint());
       } else if ((tag & 1) != 0) {
         return false;
       }
@@ -367,6 +370,7 @@ class EntryParser {
   std::vector<Origin> defined_;
   std::size_t used_ = 0;  // number of origins in `defined_` that were used so far
   std::uint64_t evicted_bytes_ = 0;
+  std::uint32_t part_start_ = 0;
   bool is_blocking_pop_ = false;
   bool unknown_op_ = false;
   Dictionary dictionary_;
@@ -413,9 +417,14 @@ std::expected<Entry, EntryError> decode_past_entry(std::string_view bytes, const
 }
 
 std::expected<std::vector<Op>, EntryError> decode_changes(std::string_view bytes) {
+  auto entry = TRY(decode_without_stream(bytes));
+  return std::move(entry.ops);
+}
+
+std::expected<Entry, EntryError> decode_without_stream(std::string_view bytes) {
   const OriginStream none;
   auto parsed = TRY(EntryParser(bytes, {}, none, EntryParser::Dictionary::unknown).parse());
-  return std::move(parsed.entry.ops);
+  return std::move(parsed.entry);
 }
 
 std::expected<std::uint64_t, EntryError> entry_op_count(std::string_view bytes) {

@@ -48,9 +48,9 @@ class EntryWriter {
   std::size_t write_fields(const Entry& entry, std::string& to) {
     const VersionVector seen = fresh_deps(entry);
     const bool expires = std::ranges::any_of(entry.ops, deletes_expired);
-    const unsigned extensions = (expires ? 1U : 0U) + (entry.trace.empty() ? 0U : 1U) +
-                                (entry.is_blocking_pop ? 1U : 0U) +
-                                (entry.evicted_bytes > 0 ? 1U : 0U);
+    const unsigned extensions =
+        (expires ? 1U : 0U) + (entry.trace.empty() ? 0U : 1U) + (entry.is_blocking_pop ? 1U : 0U) +
+        (entry.evicted_bytes > 0 ? 1U : 0U) + (entry.part_start > 0 ? 1U : 0U);
     ByteWriter out(to);
     put_u8(out, entry_version);
     put_u8(out, static_cast<std::uint8_t>((entry.op_id ? has_op_id : 0) |
@@ -86,6 +86,11 @@ class EntryWriter {
         put_varint(out, eviction_tag);
         put_varint(out, varint_size(entry.evicted_bytes));
         put_varint(out, entry.evicted_bytes);
+      }
+      if (entry.part_start > 0) {
+        put_varint(out, part_tag);
+        put_varint(out, varint_size(entry.part_start));
+        put_varint(out, entry.part_start);
       }
     }
     write_ops(out, entry);

@@ -186,6 +186,7 @@ starling_library(starling_replica
     replica/snapshots/last_verify.cc
     replica/feed.cc
     replica/feed_cursor.cc
+    replica/log_pages.cc
     replica/log_truncation.cc
     replica/pending_effects.cc
     replica/snapshots/preload.cc
@@ -501,6 +502,7 @@ starling_executable(kvd
     offline/backup_conversion.cc
     offline/conversion_pipe.cc
     offline/config_check.cc
+    offline/log_replay.cc
     main.cc
   DEPS starling_node)
 if(NOT STARLING_SANITIZE)

@@ -1,7 +1,7 @@
 # kvctl. A folder includes only folders below it (tools/check_borders.py).
 #
 #   commands/  the command table, the parser, the help, and the small commands; health/ has doctor, top and verify
-#   backup/    backup and restore
+#   backup/    backup, restore and log
 #   feed/      follows the change feed: watch; mirror/ copies for an edge, and mqtt/ is the bridge
 #   migrate/   moves data between Starling and other systems
 #     export/  to a file or to a Redis
@@ -65,8 +65,12 @@ starling_library(starling_cli
     backup/concurrent_values.cc
     backup/conversion.cc
     backup/file_copy.cc
+    backup/log_command.cc
+    backup/log_spool.cc
     backup/manifest.cc
+    backup/node_log.cc
     backup/node_queries.cc
+    backup/point_in_time.cc
     backup/record_loader.cc
     backup/restore_command.cc
     backup/restore_report.cc

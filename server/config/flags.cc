@@ -75,8 +75,8 @@ constexpr std::array table{
          "because it may have extended their TTL; default: 300",
          Flag::Kind::while_running},
     Flag{"--feed-retention", "TIME",
-         "Keep the log for readers of the change feed for so long, within --log-budget: 90s, 30m, "
-         "24h; default: 0",
+         "Keep the log for the change feed and for undo for so long, within --log-budget: 90s, "
+         "30m, 24h; default: 0",
          Flag::Kind::while_running},
     Flag{"--notify-keyspace-events", "LETTERS",
          "Keyspace notifications, as in Redis, for example Ex; default: none",

@@ -200,7 +200,7 @@ void write_data_metrics(MetricsText& text, const NodeStatus& status) {
     text.sample(durations, {"command", command});
   }
   text.gauge("starling_last_backup_age_seconds",
-             "Age of the data in the last complete `kvctl backup` of this node; absent if there "
+             "Age of the data in the last complete `kvctl backup` of any member; absent if there "
              "was none.");
   if (const auto& age_ms = status.view.backup_age_ms) {
     const std::string shard = status.view.shard ? status.view.shard->claim.name : "";

@@ -274,7 +274,7 @@ void ClientSession::on_request(wire::Request request, std::size_t bytes) {
 }
 
 // Logs the request before it runs, because its client may be gone when the outcome is known. A
-// restore has many requests, and gets one line.
+// restore or a read of the log has many requests, and gets one line.
 void ClientSession::audit(const wire::Request& request) {
   resp::AccessTools* const tools = user_ ? listener_.users_->options().access_tools : nullptr;
   if (tools == nullptr) {
@@ -296,6 +296,9 @@ void ClientSession::audit(const wire::Request& request) {
                (command.number & wire::restore_dry_run) == 0 &&
                !std::exchange(has_restored_, true)) {
       tools->audit("request to restore", user_->name, connection_->remote());
+    } else if (command.code == wire::CommandCode::backup && command.key == "log" &&
+               command.args.size() > 1 && !std::exchange(has_read_log_, true)) {
+      tools->audit("request to read the log", user_->name, connection_->remote());
     }
   }
 }

@@ -99,6 +99,7 @@ class ClientSession final : public ConnectionHandler {
   bool lingers_ = false;         // included in the listener's lingering_
   bool begins_as_tls_ = false;
   bool has_restored_ = false;
+  bool has_read_log_ = false;
   std::uint64_t since_us_;     // time of the connection; in `leaving`, time of the last message
   std::uint64_t read_us_ = 0;  // when the client last read, or had little to read
   std::size_t unsent_at_sweep_ = 0;

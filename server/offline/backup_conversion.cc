@@ -11,7 +11,9 @@
 
 #include <fmt/format.h>
 
+#include "common/try.h"
 #include "server/offline/conversion_pipe.h"
+#include "server/offline/log_replay.h"
 #include "server/replica/checkpoint/pages/backup_context.h"
 #include "server/replica/checkpoint/pages/backup_page.h"
 #include "storage/rocksdb/state_folder.h"
@@ -22,6 +24,8 @@ namespace {
 namespace fs = std::filesystem;
 using Converted = std::expected<void, ConversionError>;
 
+constexpr const char* reader_has_gone = "the reader of the output has gone";
+
 Converted not_converted(std::string message, bool is_damage = false) {
   return std::unexpected(ConversionError{std::move(message), is_damage});
 }
@@ -30,7 +34,6 @@ Converted not_converted(std::string message, bool is_damage = false) {
 Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
                        const replica::BackupContext& context) {
   constexpr std::size_t page_bytes = 1 << 20;
-  constexpr const char* reader_has_gone = "the reader of the output has gone";
   replica::SnapshotJob::Params page;
   page.limit = page_bytes;
   page.now_ms = context.now_ms;
@@ -68,13 +71,71 @@ Converted convert_in(const fs::path& folder, const replica::BackupContext& conte
   return state ? write_blocks(std::move(*state), context) : not_converted(state.error().message);
 }
 
+Converted apply_runs(LogReplay& replay) {
+  for (;;) {
+    const auto runs = conversion_pipe::read_text(2 * max_entry_size);
+    if (!runs || runs->empty()) {
+      return runs ? Converted() : not_converted(conversion_pipe::input_ends);
+    }
+    for (ByteReader in(*runs); !in.at_end();) {
+      const Run run = read_run(in);
+      if (!in.ok()) {
+        return not_converted(conversion_pipe::input_ends);
+      }
+      if (const auto applied = replay.apply(run); !applied) {
+        return not_converted(applied.error().message);
+      }
+    }
+  }
+}
+
+// The clocks come from the node, because the backup does not know processes that began after it.
+Converted replay_in(const fs::path& folder, const replica::BackupContext& base,
+                    std::string_view order) {
+  ByteReader in(order);
+  auto context = replica::BackupContext::decode(in.bytes());
+  const auto cut_ms = in.be<std::uint64_t>();
+  const std::uint64_t memory_bytes = in.varint();
+  if (!in.complete() || !context) {
+    return not_converted(conversion_pipe::input_ends);
+  }
+  context->now_ms = replica::from_wall(static_cast<std::int64_t>(cut_ms), context->clocks.get());
+  if (std::error_code error; !fs::create_directory(folder / "files", error)) {
+    return not_converted(conversion_pipe::cannot_write(folder / "files"));
+  }
+  if (auto received = conversion_pipe::receive_files(folder / "files"); !received) {
+    return not_converted(received.error().message);
+  }
+  const auto replay = LogReplay::open(folder / "files", folder / "data",
+                                      static_cast<unsigned>(base.format), memory_bytes, cut_ms);
+  if (!replay) {
+    return not_converted(replay.error().message);
+  }
+  const std::uint64_t newest_of_base_ms = (*replay)->newest_ms();
+  TRY(apply_runs(**replay));
+  auto state = (*replay)->finish();
+  if (!state) {
+    return not_converted(state.error().message);
+  }
+  std::string answer;
+  put_version_vector(answer, (*replay)->applied());
+  put_be(answer, newest_of_base_ms);
+  return conversion_pipe::write_block(answer) ? write_blocks(std::move(*state), *context)
+                                              : not_converted(reader_has_gone);
+}
+
 }  // namespace
 
 Converted convert_backup() {
   if (::isatty(STDIN_FILENO) != 0) {
     return not_converted("--convert-backup is for `kvctl restore`, which starts it by itself");
   }
-  const auto head = conversion_pipe::read_text();
+  auto head = conversion_pipe::read_text();
+  std::optional<std::string> order;
+  if (head == "replay") {
+    order = conversion_pipe::read_text();
+    head = conversion_pipe::read_text();
+  }
   const auto context = head ? replica::BackupContext::decode(*head) : std::nullopt;
   if (!context) {
     return not_converted(conversion_pipe::input_ends);
@@ -92,7 +153,7 @@ Converted convert_backup() {
   if (::mkdtemp(folder.data()) == nullptr) {
     return not_converted(conversion_pipe::cannot_write(folder));
   }
-  auto converted = convert_in(folder, *context);
+  auto converted = order ? replay_in(folder, *context, *order) : convert_in(folder, *context);
   std::error_code ignored;
   fs::remove_all(folder, ignored);
   return converted;

@@ -47,9 +47,9 @@ Received receive_file(const fs::path& path) {
 
 }  // namespace
 
-std::optional<std::string> read_text() {
+std::optional<std::string> read_text(std::size_t max_bytes) {
   const auto size = read_size();
-  return size && *size <= piece_bytes ? read_input(static_cast<std::size_t>(*size)) : std::nullopt;
+  return size && *size <= max_bytes ? read_input(static_cast<std::size_t>(*size)) : std::nullopt;
 }
 
 bool write_block(std::string_view block) {

@@ -2,6 +2,7 @@
 // a backup").
 #pragma once
 
+#include <cstddef>
 #include <filesystem>
 #include <optional>
 #include <string>
@@ -14,8 +15,8 @@ namespace starling::conversion_pipe {
 inline constexpr const char* input_ends =
     "the input ends too early, or is not that of `kvctl restore`";
 
-// Reads the context, or the name of a file.
-[[nodiscard]] std::optional<std::string> read_text();
+// Reads the context, the name of a file, or runs.
+[[nodiscard]] std::optional<std::string> read_text(std::size_t max_bytes = 1 << 20);
 // Writes all files of the input into the folder. The error is a sentence.
 [[nodiscard]] Expected<void> receive_files(const std::filesystem::path& folder);
 // The sentence for the `errno` of a write to TMPDIR.

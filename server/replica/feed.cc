@@ -165,15 +165,36 @@ std::expected<void, FeedRefusal> Feed::adopt(FeedCursor& cursor, Now now) {
   return {};
 }
 
-// The record of the current tick follows the log. Dots that the index lacks are in that record, or
-// else they are a gap.
-StoreResult<std::uint64_t> Feed::first_record(const VersionVector& position) const {
+// Of all origins, also of those that were sealed recently.
+VersionVector Feed::last_ops() const {
   VersionVector written = ends_.all();
   for (const auto& [origin, n] : group_.applied().components()) {
     written.advance({origin, n});
   }
+  return written;
+}
+
+StoreResult<bool> Feed::reaches(const VersionVector& position) const {
+  for (const auto& [origin, n] : last_ops().components()) {
+    if (group_.applied().covers({origin, n}) && !position.covers({origin, n})) {
+      const std::uint64_t next = position.at(origin) + 1;
+      const auto found = TRY(group_.log().read(origin, next - 1, next, 1));
+      const auto begins_there = [&](const Run& run) {
+        return run.origin == origin && run.first == next;
+      };
+      if (found.runs.empty() && std::ranges::none_of(group_.open_record().runs(), begins_there)) {
+        return false;
+      }
+    }
+  }
+  return true;
+}
+
+// The record of the current tick follows the log. Dots that the index lacks are in that record, or
+// else they are a gap.
+StoreResult<std::uint64_t> Feed::first_record(const VersionVector& position) const {
   std::uint64_t first = group_.log_position() + 1;
-  for (const auto& [origin, n] : written.components()) {
+  for (const auto& [origin, n] : last_ops().components()) {
     if (group_.applied().covers({origin, n}) && !position.covers({origin, n})) {
       const auto found = TRY(group_.log().find({origin, position.at(origin) + 1}));
       first = std::min(first, found.value_or(first));

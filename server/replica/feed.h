@@ -45,13 +45,18 @@ class Feed {
                                                   const Visit& visit) const;
   [[nodiscard]] FeedWaits& waits() { return group_.observers().feed_waits(); }
 
+  // The log position of the first entry that `position` lacks.
+  [[nodiscard]] StoreResult<std::uint64_t> first_record(const VersionVector& position) const;
+  // True if the log still has the next entry of each origin. It may have a later gap.
+  [[nodiscard]] StoreResult<bool> reaches(const VersionVector& position) const;
+
  private:
   [[nodiscard]] const shard::Claim* claim() const;
   [[nodiscard]] bool knows_writers(const FeedCursor& cursor) const;
   [[nodiscard]] std::optional<Refusal> check_shard(const FeedCursor& cursor) const;
   [[nodiscard]] bool has_lost_own_writes(const VersionVector& seen) const;
   [[nodiscard]] std::optional<Refusal> check_seen(const VersionVector& seen) const;
-  [[nodiscard]] StoreResult<std::uint64_t> first_record(const VersionVector& position) const;
+  [[nodiscard]] VersionVector last_ops() const;
   [[nodiscard]] StoreResult<std::optional<Record>> record_at(std::uint64_t position) const;
 
   const Store& store_;

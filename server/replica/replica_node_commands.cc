@@ -7,6 +7,7 @@
 
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/log_pages.h"
 #include "server/replica/replica_impl.h"
 #include "server/replica/write_barrier.h"
 #include "wire/restore.h"
@@ -163,6 +164,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     strong_.administer(request, now);
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {
     file_backups_.serve(request, command, now);
+  } else if (code == CommandCode::backup && command.key == log_query_key) {
+    pending_.reply(request, answer_log_query(command, store_, *group_, feed_, now));
   } else if (code == CommandCode::backup && command.key == LastBackup::key) {
     pending_.reply(request, last_backup_.note(command, now));
   } else if (code == CommandCode::backup || code == CommandCode::scan ||

@@ -95,26 +95,28 @@ def scenario_damaged_file_of_the_node(lab):
 
 
 def scenario_user_who_cannot_read_the_files(lab):
-    """a user who may not read the data directory is told what to do"""
+    """a user who may not read the data directory gets the files from the node"""
     need_root("another user")
     a = lab.node("a")
     lab.path.chmod(0o777)
     kvctl = shutil.copy(BIN / "kvctl", lab.path)
     done = subprocess.run([kvctl, "-n", a.doors["client"], "backup", lab.path / "x.backup", "--files"], user=65534, capture_output=True,
                           text=True, timeout=PATIENCE)
-    check_equal(done.returncode, 1, f"the exit code: {done.stderr}")
-    check_contains(done.stderr, "run kvctl as that user or as root, or omit --files", "the message")
-    check_equal(list(lab.path.glob("*x.backup*")), [], "files that are left")
+    check_equal(done.returncode, 0, f"the exit code: {done.stderr}")
+    check_contains(run_kvctl("backup", "verify", lab.path / "x.backup").stdout, "valid", "the backup")
 
 
 def scenario_node_on_another_machine(lab):
-    """kvctl on a machine without the data directory says so"""
+    """kvctl on a machine without the data directory gets the same blocks from the node"""
     need_root("a mount namespace")
     a = lab.node("a")
+    fill(a, 30_000)
     command = ["unshare", "--mount", "sh", "-c", 'mount -t tmpfs none "$0" && exec "$@"', a.data, BIN / "kvctl", "-n", a.doors["client"]]
-    done = subprocess.run([*command, "backup", lab.path / "x.backup", "--files"], capture_output=True, text=True, timeout=PATIENCE)
-    check_equal(done.returncode, 1, f"the exit code: {done.stderr}")
-    check_contains(done.stderr, "the node runs on another machine", "the message")
+    done = subprocess.run([*command, "backup", lab.path / "backups", "--files"], capture_output=True, text=True, timeout=PATIENCE)
+    check_equal(done.returncode, 0, f"the exit code: {done.stderr}")
+    check_contains(run_kvctl("backup", "verify", lab.path / "backups").stdout, "valid; 30000 keys", "the backup")
+    local = backup(a, lab.path / "backups")
+    check(local["file_bytes"] * 20 < local["bytes"], f"a local backup does not build upon it: {local}")
     eventually(lambda: not links_of(a), "the node deletes its links")
 
 

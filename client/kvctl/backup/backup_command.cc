@@ -1,4 +1,7 @@
 // kvctl backup
+#include <algorithm>
+#include <array>
+#include <chrono>
 #include <deque>
 #include <filesystem>
 #include <optional>
@@ -17,6 +20,7 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
+#include "common/try.h"
 
 namespace starling::backup {
 namespace {
@@ -31,6 +35,69 @@ bool names_directory(const std::string& path) {
   const std::filesystem::path name(path);
   return std::filesystem::is_directory(name, ignored) || !name.has_filename() ||
          (!std::filesystem::exists(name, ignored) && !name.has_extension());
+}
+
+// True if the target would lie among the backups of `from`, or of one of its shards.
+bool is_beside_base(const std::string& target, const std::string& from) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  const fs::path base = fs::weakly_canonical(fs::absolute(from, ignored), ignored);
+  const fs::path directory = fs::is_directory(base, ignored) ? base : base.parent_path();
+  const fs::path place = fs::weakly_canonical(fs::absolute(target, ignored), ignored);
+  const fs::path folder = names_directory(target) ? place : place.parent_path();
+  return fs::equivalent(folder, directory, ignored) ||
+         (fs::is_directory(base, ignored) && fs::equivalent(folder.parent_path(), base, ignored));
+}
+
+std::expected<Cut, cli::Failure> read_cut(const cli::Invocation& call) {
+  if (call.has("--before") == call.has("--until")) {
+    return std::unexpected(backup_usage("--from requires either --before ID or --until TIME"));
+  }
+  const Cut cut{parse_id(call.option("--before")), parse_time(call.option("--until"))};
+  if (!cut.before && !cut.until_ms) {
+    return std::unexpected(
+        backup_usage(call.has("--before")
+                         ? "--before requires an ID from the first column of `kvctl log`"
+                         : "--until requires a time with its zone, as in 2030-01-31T12:00:00Z"));
+  }
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  if (cut.until_ms > std::chrono::duration_cast<std::chrono::milliseconds>(now).count()) {
+    return std::unexpected(backup_usage("--until names a time in the future; check its zone"));
+  }
+  return cut;
+}
+
+std::expected<std::optional<PointInTime>, cli::Failure> read_point(const cli::Invocation& call) {
+  const bool replays = call.has("--from");
+  for (const char* option : replays ? std::vector{"--files", "--full", "--keep", "--rate"}
+                                    : std::vector{"--before", "--until", "--memory"}) {
+    if (call.has(option)) {
+      return std::unexpected(backup_usage(
+          fmt::format("{} {} --from", option, replays ? "cannot be used with" : "requires")));
+    }
+  }
+  if (!replays) {
+    return std::nullopt;
+  }
+  const Cut cut = TRY(read_cut(call));
+  const auto mib = cli::parse_count(call.option("--memory", "256"));
+  if (!mib || *mib < 8 || *mib > 1'000'000) {
+    return std::unexpected(backup_usage("--memory requires MiB, from 8 to 1000000"));
+  }
+  if (is_beside_base(call.args.front(), call.option("--from"))) {
+    return std::unexpected(backup_usage(
+        "the result would pass for one of the backups of --from; write it to another directory"));
+  }
+  return PointInTime{call.option("--from"), cut, cli::find_kvd(call),
+                     static_cast<std::uint64_t>(*mib) << 20};
+}
+
+// People try these words as subcommands.
+bool looks_like_subcommand(const std::string& word) {
+  constexpr std::array words{"list",   "ls",      "show",  "status", "info",
+                             "create", "restore", "prune", "delete", "help"};
+  std::error_code ignored;
+  return std::ranges::count(words, word) > 0 && !std::filesystem::exists(word, ignored);
 }
 
 std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call) {
@@ -50,12 +117,14 @@ std::expected<BackupOrder, cli::Failure> read_order(const cli::Invocation& call)
                                  "makes a new name a directory: {0}/",
                                  target)));
   }
+  auto point = TRY(read_point(call));
   return BackupOrder{.target = target,
                      .to_directory = to_directory,
                      .is_full = call.has("--full"),
                      .content = call.has("--files") ? Content::files : Content::records,
                      .mib_per_second = static_cast<std::uint64_t>(*rate),
-                     .keep = static_cast<std::size_t>(*keep)};
+                     .keep = static_cast<std::size_t>(*keep),
+                     .point = std::move(point)};
 }
 
 int back_up_node(const cli::Globals& globals, SourceNode node, const BackupOrder& order) {
@@ -158,6 +227,10 @@ int make_backup(cli::Session& session, const cli::Invocation& call) {
   if (shards->size() == 1) {
     return back_up_node(globals, std::move(*node), *order);
   }
+  if (order->point && order->point->cut.before) {
+    return fail(globals, backup_usage("an ID names a write of one shard; give --this-shard at a "
+                                      "member of it, or use --until for all shards"));
+  }
   return order->to_directory
              ? back_up_shards(globals, *shards, *order)
              : fail(globals, backup_usage("a file holds only one shard; name a directory for all "
@@ -168,6 +241,14 @@ int make_backup(cli::Session& session, const cli::Invocation& call) {
 
 int run_backup(cli::Session& session, const cli::Invocation& call) {
   const bool verifies = call.args.size() == 2 && call.args.front() == "verify";
+  if (!call.args.empty() && looks_like_subcommand(call.args.front())) {
+    return fail(
+        session.globals(),
+        cli::usage_failure(fmt::format("backup: there is no subcommand {}", call.args.front()),
+                           fmt::format("`kvctl backup verify DIR` lists and checks backups; for a "
+                                       "directory of this name, write ./{}",
+                                       call.args.front())));
+  }
   if (call.args.size() != (verifies ? 2 : 1) || call.args.back().empty()) {
     return fail(session.globals(), backup_usage("requires one directory or file"));
   }

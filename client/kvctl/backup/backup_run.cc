@@ -39,11 +39,12 @@ FileResult<BackupFile> open_if_valid(const std::string& path) {
 }
 
 // In a directory a frozen state would count as the newest backup, and push out the good ones.
-std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool to_directory) {
+std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool to_directory,
+                                                     std::string_view command) {
   NodeQueries node = backup_queries(session);
   auto refusal = refusal_of_reads(node);
   if (refusal && (to_directory || node.is_unanswered(*refusal))) {
-    cli::Failure failure = failure_of(*refusal, "backup", session);
+    cli::Failure failure = failure_of(*refusal, command, session);
     if (failure.advice.empty()) {
       failure.advice =
           "name a member with -n ADDR; `kvctl backup NAME.backup` saves the old "
@@ -53,7 +54,7 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool 
   }
   auto facts = ask_facts(node);
   if (!facts) {
-    return std::unexpected(failure_of(facts.error(), "backup", session));
+    return std::unexpected(failure_of(facts.error(), command, session));
   }
   if (session.slots() != shard::Slots::all()) {
     facts->slots = session.slots().text();
@@ -64,12 +65,13 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool 
 }  // namespace
 
 std::expected<SourceNode, cli::Failure> choose_node(const cli::Session& session,
-                                                    const BackupOrder& order) {
+                                                    const BackupOrder& order,
+                                                    std::string_view command) {
   cli::Failure failure;
   for (const std::string& address : session.globals().nodes) {
     cli::Globals globals = session.globals();
     globals.nodes = {address};
-    auto node = checked_node(cli::direct_session(std::move(globals)), order.to_directory);
+    auto node = checked_node(cli::direct_session(std::move(globals)), order.to_directory, command);
     if (node) {
       return node;
     }
@@ -80,7 +82,7 @@ std::expected<SourceNode, cli::Failure> choose_node(const cli::Session& session,
 
 std::optional<cli::Failure> BackupRun::save() {
   const auto failure = order_.to_directory ? begin_in_directory() : begin_single_file();
-  return failure ? failure : copy();
+  return failure ? failure : order_.point ? replay() : copy();
 }
 
 void BackupRun::note(std::string_view sentence) const {
@@ -152,17 +154,56 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
-  tell_node();
+  tell_members();
+  warn_of_short_log();
   return std::nullopt;
 }
 
-// For the age of the last backup in the node's metrics. The backup is valid whatever the answer,
-// and a node before 0.3.0 refuses the request.
-void BackupRun::tell_node() {
+// The result is no new backup of the cluster, so no member is told.
+std::optional<cli::Failure> BackupRun::replay() {
+  auto index = copy_point_in_time(node_.session, node_.facts, *order_.point, *writer_);
+  if (!index) {
+    return index.error();
+  }
+  index_ = std::move(*index);
+  return std::nullopt;
+}
+
+// For the age of the last backup in the metrics, which must outlive the node. The backup is valid
+// whatever the answers, and a node before 0.3.0 refuses the request.
+void BackupRun::tell_members() {
   std::string time;
   put_be(time, static_cast<std::uint64_t>(index_.time_ms));
   const Command done{.code = CommandCode::backup, .key = "done", .args = {time}};
   (void)node_.session.client().start({done}, {.deadline = std::chrono::seconds(10)}).get();
+  cli::Globals globals = node_.session.globals();
+  globals.timeout = std::chrono::seconds(2);
+  for (const NodeMember& member : node_.facts.members) {
+    if (member.is_peer && !node_.refusal) {
+      cli::Session session = session_at(member, globals);
+      NodeQueries peer(session, session.client(), "backup", "two seconds");
+      // The address may lead to another node, if it is valid only on the member's machine.
+      if (const auto facts = ask_facts(peer);
+          facts && facts->cluster == node_.facts.cluster && facts->name == member.name) {
+        (void)peer.ask({done});
+      }
+    }
+  }
+}
+
+void BackupRun::warn_of_short_log() {
+  const auto previous =
+      order_.to_directory && order_.content == Content::files ? previous_backup() : std::nullopt;
+  if (!previous || previous->index->content() != Content::files) {
+    return;
+  }
+  NodeQueries node = backup_queries(node_.session);
+  if (const auto log = ask_log(node, previous->index->applied()); log && !log->reaches) {
+    note(fmt::format(
+        "warning: the log of {} does not reach back to {}, so `backup --from` could not have "
+        "undone a mistake since then; raise --feed-retention or --log-budget",
+        node_.facts.name, previous->path));
+  }
 }
 
 std::optional<cli::Failure> BackupRun::prune() {
@@ -182,6 +223,11 @@ std::optional<cli::Failure> BackupRun::prune() {
         "that is gone, delete them by hand",
         node_.facts.name, fmt::join(pruning->richer, ", ")));
   }
+  if (!pruning->before_fall.empty()) {
+    note(fmt::format(
+        "--keep spares {}, because more than half of its keys were gone in the next backup",
+        pruning->before_fall));
+  }
   deleted_ = pruning->deleted;
   return std::nullopt;
 }
@@ -200,23 +246,21 @@ void BackupRun::warn_of_missing_writes() const {
                     "other members have ({} or more); see `kvctl health`",
                     node_.facts.name, node_.facts.stuck_ops));
   }
-  if (const auto earlier = order_.to_directory ? richer_backup() : std::nullopt) {
+  if (const auto earlier = order_.to_directory && !order_.point ? previous_backup() : std::nullopt;
+      earlier && !index_.covers(*earlier->index)) {
     note(fmt::format(
         "warning: {} has writes that this backup lacks: the node is behind, or has restarted "
         "with an empty directory; a restore of {} takes the newest backup anyway",
-        *earlier, order_.target));
+        earlier->path, order_.target));
   }
 }
 
-// The path of the backup before the new one, if the new one does not cover it.
-std::optional<std::string> BackupRun::richer_backup() const {
+std::optional<ListedBackup> BackupRun::previous_backup() const {
   std::vector<ListedBackup> backups = backups_in(order_.target);
   std::erase_if(backups, [&](const ListedBackup& backup) {
     return !backup.is_of(index_.cluster) || backup.index->id == index_.id;
   });
-  return backups.empty() || index_.covers(*backups.back().index)
-             ? std::nullopt
-             : std::optional(backups.back().path);
+  return backups.empty() ? std::nullopt : std::optional(std::move(backups.back()));
 }
 
 void BackupRun::report() const {
@@ -226,7 +270,8 @@ void BackupRun::report() const {
     cli::print_line(cli::escaped(fmt::format(
         "{}: {}, {}{}{}", path_,
         has_files ? fmt::format("the files of a state of {}", cli::human_bytes(index_.bytes()))
-                  : fmt::format("{} keys", index_.keys()),
+                  : fmt::format("{} keys{}", index_.keys(),
+                                order_.point ? " as of " + time_text(index_.time_ms) : ""),
         cli::human_bytes(writer_->bytes()),
         index_.needs.empty() ? "" : fmt::format("; needs {} earlier files", index_.needs.size()),
         deleted_ == 0 ? "" : fmt::format("; {} old ones deleted", deleted_))));

@@ -12,6 +12,7 @@
 
 #include "client/kvctl/backup/directory.h"
 #include "client/kvctl/backup/node_queries.h"
+#include "client/kvctl/backup/point_in_time.h"
 #include "client/kvctl/base/output.h"
 
 namespace starling::backup {
@@ -22,7 +23,8 @@ struct BackupOrder {
   bool is_full = false;
   Content content = Content::records;
   std::uint64_t mib_per_second = 0;
-  std::size_t keep = 0;  // 0: all
+  std::size_t keep = 0;                // 0: all
+  std::optional<PointInTime> point{};  // --from
 };
 
 struct SourceNode {
@@ -31,8 +33,8 @@ struct SourceNode {
   NodeFacts facts;
 };
 // Takes the first node of the session that can serve. The backup stays there, with its snapshot.
-[[nodiscard]] std::expected<SourceNode, cli::Failure> choose_node(const cli::Session& session,
-                                                                  const BackupOrder& order);
+[[nodiscard]] std::expected<SourceNode, cli::Failure> choose_node(
+    const cli::Session& session, const BackupOrder& order, std::string_view command = "backup");
 
 class BackupRun {
  public:
@@ -52,9 +54,11 @@ class BackupRun {
   std::optional<cli::Failure> create_writer();
   [[nodiscard]] std::optional<BackupFile> last_backup() const;
   std::optional<cli::Failure> copy();
-  void tell_node();
+  std::optional<cli::Failure> replay();
+  void tell_members();
+  void warn_of_short_log();
   void warn_of_missing_writes() const;
-  [[nodiscard]] std::optional<std::string> richer_backup() const;
+  [[nodiscard]] std::optional<ListedBackup> previous_backup() const;
 
   SourceNode node_;
   BackupOrder order_;

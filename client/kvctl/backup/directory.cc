@@ -33,6 +33,9 @@ ListedBackup listed(const std::filesystem::path& path) {
       .is_dated = unix_ms_in_name(path.filename()).has_value(),
       .index = file ? FileResult<Index>(file->index()) : std::unexpected(file.error())};
   if (backup.index) {
+    if (backup.index->content() == Content::records) {
+      backup.index->key_count = backup.index->keys();
+    }
     backup.index->blocks = std::vector<IndexEntry>();  // frees them
   }
   return backup;

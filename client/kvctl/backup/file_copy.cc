@@ -56,6 +56,8 @@ class FileCopy {
   using Clock = std::chrono::steady_clock;
   using Outcome = std::optional<cli::Failure>;
 
+  static constexpr std::uint64_t piece_bytes = 256 << 10;  // stays in the cache of the processor
+
   static Command query(std::vector<std::string> args) {
     return {.code = CommandCode::backup, .key = "files", .args = std::move(args)};
   }
@@ -85,46 +87,79 @@ class FileCopy {
   }
 
   Outcome copy_all(const std::vector<std::string>& names) {
+    std::vector<StateFile>& files = backup_.index().files;
+    const auto sizes = ask_keys_and_sizes(names.size());
     std::uint64_t total = 0;
     for (const std::string& name : names) {
-      std::error_code error;
-      total += std::filesystem::file_size(path_of(name), error);
-      if (error) {
-        return unreadable(name, error.value());
+      const auto file = open_regular_file(path_of(name));
+      if (!file && !sizes) {
+        return unreadable(name, file.error());
       }
+      is_remote_ = is_remote_ || !file;
+      const std::uint64_t size = file ? (*file)->size() : (*sizes)[files.size()];
+      files.push_back({name, size});
+      total += size;
     }
     cli::Progress progress(total);
-    for (const std::string& name : names) {
-      if (Outcome failure = copy(name, progress)) {
+    for (const StateFile& file : files) {
+      if (Outcome failure = is_remote_ ? fetch(file, progress) : copy(file.name, progress)) {
         return failure;
       }
-      if (Outcome failure = ask_to_check(name)) {
+      if (Outcome failure = ask_to_check(file.name)) {
         return failure;
       }
     }
     return std::nullopt;
   }
 
+  // Sets the number of keys. nullopt for a node before 0.4.0, which also sends no pieces.
+  std::optional<std::vector<std::uint64_t>> ask_keys_and_sizes(std::size_t files) {
+    const std::string answer = node_.ask_for<std::string>(query({folder_, "", ""})).value_or("");
+    ByteReader in(answer);
+    if (const std::uint64_t keys = in.varint(); keys > 0) {
+      backup_.index().key_count = keys - 1;
+    }
+    std::vector<std::uint64_t> sizes(files);
+    std::ranges::generate(sizes, [&in] { return in.varint(); });
+    return in.ok() ? std::optional(std::move(sizes)) : std::nullopt;
+  }
+
+  Outcome fetch(const StateFile& file, cli::Progress& progress) {
+    for (std::uint64_t offset = 0; offset < file.size;) {
+      std::string place;
+      put_be(place, offset);
+      const auto bytes = node_.ask_for<std::string>(query({folder_, file.name, place}));
+      if (!bytes) {
+        return failure_of_node(bytes.error());
+      }
+      if (bytes->empty() || bytes->size() > file.size - offset) {
+        return unreadable(file.name, EIO);
+      }
+      for (std::size_t at = 0; at < bytes->size(); at += piece_bytes) {
+        if (auto added = add(std::string_view(*bytes).substr(at, piece_bytes), progress); !added) {
+          return failure_of(added.error(), "backup");
+        }
+      }
+      offset += bytes->size();
+    }
+    return std::nullopt;
+  }
+
   Outcome copy(const std::string& name, cli::Progress& progress) {
-    constexpr std::uint64_t piece_bytes = 256 << 10;  // stays in the cache of the processor
     constexpr std::chrono::seconds longest_silence(10);
     const auto file = open_regular_file(path_of(name));
     if (!file) {
       return unreadable(name, file.error());
     }
     const std::uint64_t size = (*file)->size();
-    backup_.index().files.push_back({name, size});
     for (std::uint64_t offset = 0; offset < size; offset += piece_bytes) {
       const std::string piece = (*file)->read(offset, piece_bytes);
       if (piece.size() != std::min(piece_bytes, size - offset)) {
         return unreadable(name, EIO);
       }
-      if (auto added = add(piece); !added) {
+      if (auto added = add(piece, progress); !added) {
         return failure_of(added.error(), "backup");
       }
-      bytes_ += piece.size();
-      progress.show(bytes_, 0);
-      pace_.wait(bytes_);
       if (Clock::now() > asked_ + longest_silence) {
         if (Outcome failure = ask_to_check("")) {
           return failure;
@@ -134,12 +169,15 @@ class FileCopy {
     return std::nullopt;
   }
 
-  FileResult<void> add(std::string_view piece) {
+  FileResult<void> add(std::string_view piece, cli::Progress& progress) {
     const BlockHead head = head_of_piece(piece);
     const IndexEntry* const known = known_.see(head);
     const auto entry = TRY(known != nullptr ? backup_.reuse(*known)
                                             : backup_.store(head, encode_block({head, piece})));
     backup_.index().blocks.push_back(entry);
+    bytes_ += piece.size();
+    progress.show(bytes_, 0);
+    pace_.wait(bytes_);
     return {};
   }
 
@@ -147,10 +185,10 @@ class FileCopy {
   Outcome ask_to_check(const std::string& name) {
     const auto checked = node_.ask({query({folder_, name})});
     asked_ = Clock::now();
-    if (checked) {
-      return std::nullopt;
-    }
-    const Error& error = checked.error();
+    return checked ? std::nullopt : Outcome(failure_of_node(checked.error()));
+  }
+
+  cli::Failure failure_of_node(const Error& error) {
     has_lost_folder_ = error.code != ErrorCode::storage;
     return has_lost_snapshot(error) ? lost_snapshot(error, session_)
                                     : failure_of(error, "backup", session_);
@@ -164,10 +202,10 @@ class FileCopy {
         .where = session_.where()};
     if (error == EACCES) {
       problem.cause = "only the user of the node can read its data directory";
-      problem.advice = "run kvctl as that user or as root, or omit --files";
+      problem.advice = "run kvctl as that user or as root, or upgrade the node";
     } else if (error == ENOENT && bytes_ == 0) {
       problem.cause = "the node runs on another machine, or in a container";
-      problem.advice = "run kvctl where the node runs, or omit --files";
+      problem.advice = "run kvctl where the node runs, or upgrade the node";
     } else if (error == ENOENT) {
       problem.cause = "the node has stopped";
       problem.advice = "run the backup again; earlier backups are unaffected";
@@ -182,6 +220,7 @@ class FileCopy {
   KnownBlocks known_;
   cli::Pace pace_;
   std::string folder_;
+  bool is_remote_ = false;
   bool has_lost_folder_ = false;
   Clock::time_point asked_ = Clock::now();
   std::uint64_t bytes_ = 0;

@@ -7,7 +7,8 @@
 
 namespace starling::backup {
 
-// As `copy_snapshot`, but this process reads the data itself, from the disk of the node.
+// As `copy_snapshot`, but for files. This process reads them from the node's disk if it can, and
+// otherwise asks the node for them.
 [[nodiscard]] std::expected<Index, cli::Failure> copy_files(cli::Session& session,
                                                             BackupWriter& writer,
                                                             const BackupFile* earlier,

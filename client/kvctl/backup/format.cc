@@ -144,11 +144,12 @@ Expected<std::string> piece_of(const Block& block) {
   return std::string(block.compressed);
 }
 
-bool Index::covers(const Index& other) const {
-  ByteReader ours(cut);
-  ByteReader theirs(other.cut);
-  return read_version_vector(theirs).leq(read_version_vector(ours));
+VersionVector Index::applied() const {
+  ByteReader in(cut);
+  return read_version_vector(in);
 }
+
+bool Index::covers(const Index& other) const { return other.applied().leq(applied()); }
 
 std::string Index::time_text() const {
   const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(time_ms / 1000)};
@@ -186,11 +187,14 @@ std::string encode_index(const Index& index) {
     }
     put_bytes(facts, index.context);
   }
-  if (!index.predecessors.empty() || !index.slots.empty()) {
+  if (!index.predecessors.empty() || !index.slots.empty() || index.key_count) {
     put_bytes(facts, index.predecessors);
   }
-  if (!index.slots.empty()) {
+  if (!index.slots.empty() || index.key_count) {
     put_bytes(facts, index.slots);
+  }
+  if (index.key_count) {
+    put_varint(facts, *index.key_count);
   }
   std::string out;
   put_bytes(out, facts);
@@ -228,6 +232,9 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
   }
   if (!facts.at_end()) {
     index.slots = facts.bytes();
+  }
+  if (!facts.at_end()) {
+    index.key_count = facts.varint();
   }
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();

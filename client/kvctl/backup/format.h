@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/error.h"
+#include "crdt/version_vector.h"
 
 namespace starling::backup {
 
@@ -88,7 +89,11 @@ struct Index {
   std::string context{};           // kvd needs it to read the files
   std::string predecessors{};      // of the cluster (R8.3): node ids, u64 each
   std::string slots{};             // of the shard, as in "0-8191"; empty: all
+  // Of the state, in a backup of files; not known before 0.4.0. `backups_in` also sets it for
+  // records.
+  std::optional<std::uint64_t> key_count{};
 
+  [[nodiscard]] VersionVector applied() const;  // `cut`, decoded
   [[nodiscard]] Content content() const {
     return files.empty() ? Content::records : Content::files;
   }

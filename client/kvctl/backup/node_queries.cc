@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/status_view.h"
 #include "crdt/varint.h"
 
@@ -32,6 +33,11 @@ bool NodeQueries::is_unanswered(const Error& error) const {
   return !is_greeted() || error.code == ErrorCode::unreachable || error.code == ErrorCode::timeout;
 }
 
+cli::Session session_at(const NodeMember& member, cli::Globals globals) {
+  globals.nodes = {member.address};
+  return cli::direct_session(std::move(globals));
+}
+
 Result<NodeFacts> ask_facts(NodeQueries& node) {
   const auto status = node.ask_for<std::string>({.code = CommandCode::status});
   if (!status && node.is_unanswered(status.error())) {
@@ -41,6 +47,8 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
   NodeFacts facts{
       .cluster = view.cluster, .name = view.name, .unreachable_members = {}, .stuck_ops = 0};
   for (const cli::MemberView& member : view.members) {
+    facts.members.push_back({member.name, member.node, member.client,
+                             !member.self && member.reachable() && !member.client.empty()});
     if (!view.ready_for_writes) {
       facts.stuck_ops = std::max(facts.stuck_ops, member.ahead_ops);
     }
@@ -54,6 +62,7 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
   if (view.shard && view.shard->slots != shard::Slots::all()) {
     facts.slots = view.shard->slots.text();
   }
+  facts.shard = view.shard ? view.shard->name : "";
   return facts;
 }
 

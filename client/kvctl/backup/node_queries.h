@@ -51,6 +51,15 @@ class NodeQueries {
   CallOptions options_;
 };
 
+struct NodeMember {
+  std::string name;
+  std::string node;      // its id
+  std::string address;   // for clients
+  bool is_peer = false;  // another member, connected to the node
+};
+// A direct session with the login and the shard of `globals`.
+[[nodiscard]] cli::Session session_at(const NodeMember& member, cli::Globals globals);
+
 // All is empty for a user without the permission to see the status.
 struct NodeFacts {
   std::string cluster;
@@ -60,6 +69,8 @@ struct NodeFacts {
   std::int64_t stuck_ops = 0;
   std::string predecessors{};  // as in Index
   std::string slots{};         // likewise
+  std::string shard{};         // its name
+  std::vector<NodeMember> members{};
 };
 // Fails only if no node answers.
 [[nodiscard]] Result<NodeFacts> ask_facts(NodeQueries& node);

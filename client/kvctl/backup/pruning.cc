@@ -52,14 +52,39 @@ std::set<std::string> without_needed(const std::set<std::string>& old,
   return names;
 }
 
+// Null if no backup has less than half of the keys of the one before it.
+const ListedBackup* before_largest_fall(const std::vector<ListedBackup>& all, const Index& fresh) {
+  const ListedBackup* found = nullptr;
+  const ListedBackup* previous = nullptr;
+  std::uint64_t largest = 0;
+  for (const ListedBackup& backup : all) {
+    if (!backup.is_dated || !backup.is_of(fresh.cluster) || !backup.index->key_count ||
+        !has_needed_files(*backup.index, all)) {
+      continue;
+    }
+    const std::uint64_t before = previous == nullptr ? 0 : previous->index->key_count.value_or(0);
+    const std::uint64_t after = backup.index->key_count.value_or(0);
+    if (after < before && before - after > after && before - after >= largest) {
+      largest = before - after;
+      found = previous;
+    }
+    previous = &backup;
+  }
+  return found;
+}
+
 }  // namespace
 
 FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
   const auto file = TRY(BackupFile::open(fresh));
   const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
   std::set<std::string> old = names_beyond(all, file.index(), keep);
-  const std::set<std::string> unneeded = without_needed(old, all);
   Pruning pruning;
+  if (const ListedBackup* backup = before_largest_fall(all, file.index());
+      backup != nullptr && file.index().covers(*backup->index) && old.erase(backup->name) > 0) {
+    pruning.before_fall = backup->path;
+  }
+  const std::set<std::string> unneeded = without_needed(old, all);
   for (const ListedBackup& backup : all) {
     if (old.contains(backup.name) && !file.index().covers(*backup.index)) {
       old.erase(backup.name);

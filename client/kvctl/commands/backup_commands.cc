@@ -1,4 +1,4 @@
-// The commands that make, check and restore backups.
+// The commands that make, check and restore backups, and list the log.
 #include "client/kvctl/backup/commands.h"
 #include "client/kvctl/commands/command_lists.h"
 
@@ -11,17 +11,24 @@ std::vector<CommandSpec> backup_commands() {
        .summary = "make a point-in-time backup, or verify one",
        .positionals = {{.name = "DIR|FILE|verify", .kind = ArgKind::file},
                        {.name = "DIR|FILE", .kind = ArgKind::file, .optional = true}},
-       .options = {{"--files", "",
-                    "copy the node's files, about as fast as cp; only on its machine"},
-                   {"--full", "", "make a full backup even if DIR has an earlier one"},
-                   {"--keep", "N",
-                    "keep only this cluster's newest N dated backups in DIR, and those that they "
-                    "depend on"},
-                   {"--this-shard", "", "save only the shard of the addressed node"},
-                   {"--rate", "MIB", "limit reads to this many MiB per second"},
-                   {"--kvd", "PATH",
-                    "for verify: the program that reads a backup of --files; default: the kvd "
-                    "beside kvctl"}},
+       .options =
+           {{"--files", "", "copy the node's files; on its machine about as fast as cp"},
+            {"--full", "", "make a full backup even if DIR has an earlier one"},
+            {"--keep", "N",
+             "keep only this cluster's newest N dated backups in DIR, and those that they "
+             "depend on; also the last one before a fall to less than half of the keys"},
+            {"--this-shard", "", "save only the shard of the addressed node"},
+            {"--rate", "MIB", "limit reads to this many MiB per second"},
+            {"--from", "DIR|FILE",
+             "save an earlier moment: apply the node's log to a backup of --files"},
+            {"--before", "ID",
+             "for --from: leave out this write of `kvctl log`, and all that followed it"},
+            {"--until", "TIME",
+             "for --from: leave out the writes from this time on, as in 2030-01-31T12:00:00Z"},
+            {"--memory", "MIB", "for --from: the size of the replay's memtable; default: 256"},
+            {"--kvd", "PATH",
+             "for verify and --from: the program that reads a backup of --files; default: the kvd "
+             "beside kvctl"}},
        .details =
            "Reads a snapshot of the node while writes continue: all databases with TTLs, consumer "
            "groups, scripts, functions and users. Backups in a directory are incremental, one file "
@@ -29,12 +36,28 @@ std::vector<CommandSpec> backup_commands() {
            "With shards, DIR gets a folder for each, and a manifest once all are saved. "
            "`backup verify DIR|FILE` reads everything that a restore would read, and reports where "
            "it is corrupt. Exit code 0 if it is valid.",
-       .examples = "kvctl backup /var/backups/starling --keep 30\n"
-                   "kvctl backup /var/backups/starling --files --keep 7\n"
-                   "kvctl backup before-upgrade.backup\n"
-                   "kvctl backup verify /var/backups/starling",
+       .examples =
+           "kvctl backup /var/backups/starling --keep 30\n"
+           "kvctl backup /var/backups/starling --files --keep 7\n"
+           "kvctl backup before-upgrade.backup\n"
+           "kvctl backup undo.backup --from /var/backups/starling --until 2026-01-31T12:00:00Z\n"
+           "kvctl backup verify /var/backups/starling",
        .run = backup::run_backup,
        .scope = Scope::cluster},
+      {.name = "log",
+       .group = "In bulk",
+       .summary = "list the flushes and changes in a node's log",
+       .positionals = {},
+       .options = {{"--keys", "PATTERN",
+                    "also list the changes of keys that match, as in 'cart:*'"}},
+       .details = "Prints ID, time, node and changes of each command, the oldest first. `kvctl "
+                  "backup --from DIR --before ID` saves the data as it was before a command. --db "
+                  "3 lists only the keys of database 3. The node's --feed-retention decides how "
+                  "far the log goes back. Requires the permissions of a backup.",
+       .examples = "kvctl log\n"
+                   "kvctl log --keys 'cart:*'",
+       .run = backup::run_log,
+       .scope = Scope::shard},
       {.name = "restore",
        .group = "In bulk",
        .summary = "restore missing data from a backup",

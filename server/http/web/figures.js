@@ -19,7 +19,7 @@ export function showFigures(health, { members }) {
     ['Keys', health.keys === null ? 'unknown' : count(health.keys), scope],
     ['Memory', size(health.load.resident_bytes), `--memory is ${size(health.load.memory_limit_bytes)}`],
     ['Free disk', size(health.load.disk_free_bytes), `of ${size(health.load.disk_total_bytes)}`],
-    ['Last backup', health.backup_age_seconds === null ? 'none known' : `${duration(health.backup_age_seconds)} ago`, 'of this node'],
+    ['Last backup', health.backup_age_seconds === null ? 'none known' : `${duration(health.backup_age_seconds)} ago`, 'of any member'],
   ];
   show(find('#figures dl'), figures.map(([title, value, note]) => make('div', {}, make('dt', {}, title), make('dd', {}, value, small(note)))));
 }

@@ -113,7 +113,7 @@ struct SnapshotJobDone {
   std::uint64_t cells = 0;
   std::uint64_t tombstone_bytes = 0;  // digest: bytes of counter tombstones on the disk
   KeyTally keys;  // export, digest, keys: those of this page and of all pages before it
-  // backup: the keys on this page; backup, preload: those of the whole state; nullopt: not known
+  // backup: the keys on this page; backup, preload, files: those of the whole state, if known
   std::uint64_t keys_seen = 0;
   std::optional<std::uint64_t> keys_stored;
   std::string about;    // rows: the checkpoint row, on the first page
@@ -132,7 +132,7 @@ struct SnapshotJobDone {
 // - verify: the problems in some buckets (StateCheck)
 // - keys: nothing, but adds the keys to a filter
 // - preload: small objects for the memtable
-// - files: links to the files of the state; or nothing, but checks one of these files
+// - files: links to the files of the state; a piece of one; or nothing, but checks one
 class SnapshotJob {
  public:
   struct Params {
@@ -159,7 +159,8 @@ class SnapshotJob {
     std::size_t symbols = 0;               // rows: if not 0, return this many coded symbols instead
     // rows: return only these rows. Coded symbols cover all rows, and use only the salt.
     std::shared_ptr<const RowNumbers> only;
-    // files: check the one that `cursor` names; rows: return a piece of these instead
+    // files: check the one that `cursor` names. With `limit`, read a piece instead; `cursor` is
+    // then its offset (u64) and the name. rows: return a piece of these instead
     std::shared_ptr<const StateFiles> files;
     // rows: link the files of a state of at least this size, and return their first piece instead.
     std::optional<std::uint64_t> file_copy_bytes;

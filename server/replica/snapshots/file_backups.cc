@@ -27,6 +27,15 @@ std::vector<std::string> description(const SnapshotJobDone& done, const BackupCo
   return items;
 }
 
+std::string keys_and_sizes(std::optional<std::uint64_t> keys, const StateFiles& files) {
+  std::string out;
+  put_varint(out, keys ? *keys + 1 : 0);
+  for (const std::uint64_t size : files.sizes()) {
+    put_varint(out, size);
+  }
+  return out;
+}
+
 }  // namespace
 
 void FileBackups::serve(const ClientRequest& request, const wire::Command& command, Now now) {
@@ -47,7 +56,7 @@ void FileBackups::serve(const ClientRequest& request, const wire::Command& comma
     pending_.reply(request, wire::Ok{});
   } else {
     folder->second.used_us = now.monotonic_us;
-    check(request, folder->second, command.args[1]);
+    check_or_read(request, folder->second, command.args);
   }
 }
 
@@ -70,13 +79,25 @@ void FileBackups::begin(const ClientRequest& request, Now now) {
     }
     context.format = store_.format();  // it is raised before the rows that need it
     pending_.reply(client, number, {description(done, context)});
-    folders_[done.files->folder()] = {done.files, std::move(delay), then.monotonic_us};
+    folders_[done.files->folder()] = {done.files, std::move(delay), then.monotonic_us,
+                                      done.keys_stored};
   });
 }
 
-// An empty name only keeps the folder.
-void FileBackups::check(const ClientRequest& request, const Folder& folder,
-                        const std::string& name) {
+// Arguments: the folder, a name, and for a read the offset. An empty name only keeps the folder.
+void FileBackups::check_or_read(const ClientRequest& request, const Folder& folder,
+                                const std::vector<std::string>& args) {
+  constexpr std::size_t piece_bytes = 1u << 20;
+  const std::string& name = args[1];
+  const bool reads = args.size() > 2;
+  if (reads && name.empty()) {
+    pending_.reply(request, keys_and_sizes(folder.keys, *folder.files));
+    return;
+  }
+  if (reads && args[2].size() != sizeof(std::uint64_t)) {
+    pending_.refuse(request, {wire::ErrorCode::bad_request, "the offset must have eight bytes"});
+    return;
+  }
   if (!name.empty() && !std::ranges::binary_search(folder.files->names(), name)) {
     pending_.refuse(request, {wire::ErrorCode::bad_request, "this backup has no such file"});
     return;
@@ -84,11 +105,14 @@ void FileBackups::check(const ClientRequest& request, const Folder& folder,
   SnapshotJob::Params job;
   job.kind = SnapshotJobKind::files;
   job.files = folder.files;
-  job.cursor = name;
-  jobs_.add(std::move(job), [this, client = request.id, number = request.request.id](
-                                const SnapshotJobDone& done, Now) {
+  job.cursor = reads ? args[2] + name : name;
+  job.limit = reads ? piece_bytes : 0;
+  jobs_.add(std::move(job), [this, reads, client = request.id, number = request.request.id](
+                                SnapshotJobDone done, Now) {
     pending_.reply(client, number,
-                   {done.error ? wire::Result(storage_error(*done.error)) : wire::Ok{}});
+                   {done.error ? wire::Result(storage_error(*done.error))
+                    : reads    ? wire::Result(std::move(done.rows))
+                               : wire::Ok{}});
   });
 }
 

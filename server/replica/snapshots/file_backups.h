@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "server/replica/base/clock.h"
 #include "server/replica/effects.h"
@@ -18,8 +20,8 @@
 
 namespace starling::replica {
 
-// The client runs on the same machine, so no byte of the files passes the main thread. The first
-// request of a backup links the files into a folder. Later ones check a file, or end the backup.
+// The first request of a backup links the files into a folder. Later ones check a file, or end the
+// backup. A client on the same machine reads the folder itself, and any other asks for pieces.
 // Runs on: main thread.
 class FileBackups {
  public:
@@ -42,11 +44,13 @@ class FileBackups {
     // A compaction would compete with the copy for disk and processor, and free no space.
     std::shared_ptr<void> delay_of_compactions;
     std::uint64_t used_us = 0;
+    std::optional<std::uint64_t> keys;
   };
   using Folders = std::map<std::string, Folder, std::less<>>;  // by path
 
   void begin(const ClientRequest& request, Now now);
-  void check(const ClientRequest& request, const Folder& folder, const std::string& name);
+  void check_or_read(const ClientRequest& request, const Folder& folder,
+                     const std::vector<std::string>& args);
   Folders::iterator end(Folders::iterator folder);
 
   const Store& store_;

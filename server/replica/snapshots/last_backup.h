@@ -1,4 +1,4 @@
-// The time of the latest backup of this node (docs/internals/client-protocol.md, "Backups").
+// The time of the latest backup of any member (docs/internals/client-protocol.md, "Backups").
 #pragma once
 
 #include <cstdint>

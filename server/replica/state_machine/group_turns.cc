@@ -1,4 +1,5 @@
 // Long commands: each part of their writes becomes an entry of its own (decision 0008).
+#include <algorithm>
 #include <utility>
 
 #include "crdt/mutants.h"
@@ -24,7 +25,8 @@ class Group::RunInTurns final : public LongRun {
       return std::unexpected(client_error(*error));
     }
     return transaction_->writes_nothing() ? std::expected<void, wire::Error>()
-                                          : group_.write(*transaction_);
+           : first_op_ == 0               ? group_.write(*transaction_)
+                                          : write_marked(*transaction_);
   }
 
   bool should_yield() override { return transaction_->empty() && turns_.should_yield(); }
@@ -42,7 +44,7 @@ class Group::RunInTurns final : public LongRun {
     if (transaction.error()) {
       return;  // the command was stopped and does not know it yet (scenario stopped_in_turns)
     }
-    if (auto part = group_.write(transaction); !part) {
+    if (auto part = write_marked(transaction); !part) {
       refusal_ = std::move(part.error());
     } else if (!written.empty()) {
       group_.state_.memtable.element_counts().catch_up(written.back());
@@ -67,6 +69,17 @@ class Group::RunInTurns final : public LongRun {
   }
 
  private:
+  // The mark keeps a point-in-time recovery from ending between two parts.
+  std::expected<void, wire::Error> write_marked(Transaction& transaction) {
+    const std::uint64_t next = group_.stream_of(group_.self()).n + 1;
+    first_op_ = first_op_ == 0 ? next : first_op_;
+    group_.own_entry_.part_start =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(next - first_op_ + 1, UINT32_MAX));
+    auto written = group_.write(transaction);
+    group_.own_entry_.part_start = 0;
+    return written;
+  }
+
   std::optional<Now> go_on(std::optional<Now> now) {
     if (now) {
       group_.state_.memtable.eviction().evict();
@@ -83,6 +96,7 @@ class Group::RunInTurns final : public LongRun {
   Group& group_;
   Yielder& turns_;
   Transaction* transaction_ = nullptr;
+  std::uint64_t first_op_ = 0;  // of the first part; 0: none is written yet
   std::optional<wire::Error> refusal_;
 };
 

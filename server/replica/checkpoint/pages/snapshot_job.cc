@@ -32,9 +32,19 @@ StoreResult<void> link_files(const Store& store, SnapshotJobDone& done) {
   auto files = TRY(store.link_state_files());
   const auto rows = TRY(files->open());
   if (SnapshotReader(*rows, done).prepare()) {
+    done.keys_stored = TRY(KeyTally::stored(*rows));
     done.files = std::move(files);
   }
   return {};
+}
+
+StoreResult<void> check_or_read_file(const SnapshotJob::Params& params, SnapshotJobDone& done) {
+  if (params.limit == 0) {
+    return params.files->check(params.cursor);
+  }
+  ByteReader in(params.cursor);
+  const auto offset = in.be<std::uint64_t>();
+  return params.files->read(in.rest(), offset, params.limit, done.rows);
 }
 
 // Null if the peer gets rows, also if the files can be neither linked nor copied.
@@ -159,7 +169,7 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
       }
       break;
     case SnapshotJobKind::files:
-      note(params_.files ? params_.files->check(params_.cursor) : link_files(store, done));
+      note(params_.files ? check_or_read_file(params_, done) : link_files(store, done));
       done.snapshot.reset();
       break;
     case SnapshotJobKind::digest:
