@@ -37,6 +37,21 @@ clusterDomain: cluster.local
 # The other regions: [{region: us, clusterDomain: us.example, members: 3}]. Each has a release of the same name in the same namespace.
 peers: []
 
+backup:
+  schedule: ""    # of the CronJob, such as "0 3 * * *"; "" for none
+  keep: 7
+  retention: 48h  # of the log, for an undo: the interval of the schedule plus the time to notice a mistake
+  storage:
+    size: 50Gi
+    className: ""
+  rclone:
+    remote: ""               # gets a copy, such as s3:backups/starling; "" for none
+    secret: starling-rclone  # has rclone.conf
+    image: rclone/rclone:1.73
+  resources:
+    requests: {cpu: 100m, memory: 256Mi}
+    limits: {memory: 1Gi}
+
 # Further flags of kvd: {sync: always, max-clients: 20000}
 flags: {}
 

@@ -24,6 +24,7 @@ README = CHART / "README.md"
 KEYS = [f"key:{number}" for number in range(100)]
 OTHER_VALUES = ("newCluster=true,shards=1,tls.enabled=false,auth.passwordSecret=,image.pullSecrets={registry},storage.className=fast,"
                 "podAnnotations.team=db,nodeSelector.disk=ssd,tolerations[0].operator=Exists,"
+                "backup.schedule=@daily,backup.rclone.remote=s3:backups,backup.storage.className=slow,"
                 "region=eu,peers[0].region=us,peers[0].clusterDomain=us.example,peers[0].members=1")
 
 
@@ -93,6 +94,7 @@ def scenario_bad_values(lab):
         "members=2,strong.prefixes={lock:}": "only 2 members",
         "tls.clients=off,auth.passwordSecret=": "neither a certificate nor a password",
         "auth.usersSecret=users,auth.passwordSecret=": "needs auth.passwordSecret",
+        "backup.keep=0": "/backup/keep",
         "flags.slots=0-99": "the chart decides this flag",
         "flags.--sync=always": "without the leading dashes",
     }

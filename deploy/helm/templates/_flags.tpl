@@ -45,6 +45,9 @@ No pod has --slots: after the loss of its volume it would claim slots that may h
 {{- if $values.auth.usersSecret }}
 - --acl-file=/etc/starling/users.acl
 {{- end }}
+{{- if and ($values.backup | default dict).schedule (not (hasKey ($values.flags | default dict) "feed-retention")) }}
+- --feed-retention={{ $values.backup.retention }}
+{{- end }}
 {{- range $flag, $value := $values.flags }}
 - {{ include "starling.argument" (printf "--%s=%s" $flag (kindIs "string" $value | ternary $value (toJson $value))) }}
 {{- end }}

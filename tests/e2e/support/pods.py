@@ -13,6 +13,7 @@ import subprocess
 import urllib.request
 
 from harness import BIN, HANG_TIMEOUT, PATIENCE, Node, Skip, check_equal, eventually, free_address, need_root
+from servers import current_server
 
 
 class Network:
@@ -42,7 +43,7 @@ class Region:
         (self.path / "host.conf").write_text("multi on\n")
         network.regions.append(self)
         self.number = len(network.regions)
-        self.pods, self.services, self.jobs = {}, {}, []
+        self.pods, self.services, self.jobs, self.cron_jobs = {}, {}, [], []
 
     def add_name(self, address, name):
         with open(self.path / "hosts", "a") as hosts:
@@ -57,6 +58,7 @@ class Region:
         def specs(kind):
             return {each["metadata"]["name"]: each["spec"] for each in manifests if each["kind"] == kind}
 
+        self.cron_jobs = [job["jobTemplate"]["spec"]["template"] for job in specs("CronJob").values()]
         self.services, self.jobs = specs("Service"), [job["template"] for job in specs("Job").values()]
         new, changed = [], []
         for set_name, spec in specs("StatefulSet").items():
@@ -79,9 +81,9 @@ class Region:
         for pod in self.pods.values():
             pod.await_ready()
 
-    def run_jobs(self):
+    def run_jobs(self, templates=None):
         """A container that fails is not restarted."""
-        for template in self.jobs:
+        for template in self.jobs if templates is None else templates:
             for spec in template["spec"].get("initContainers", []) + template["spec"]["containers"]:
                 container = Container(self, "job", template, spec)
                 done = container.run(*container.words)
@@ -110,7 +112,8 @@ class Container:
         return re.sub(r"(?<=:)\d{4}\b", lambda found: self.region.network.ports[found[0]], word)
 
     def run(self, program, *args):
-        return subprocess.run(self.region.inside(BIN / program, *args), env={**os.environ, **self.environment}, capture_output=True,
+        program = current_server("rclone-1.73") if program == "rclone" else BIN / program
+        return subprocess.run(self.region.inside(program, *args), env={**os.environ, **self.environment}, capture_output=True,
                               stdin=subprocess.DEVNULL, text=True, timeout=HANG_TIMEOUT)
 
 
