@@ -84,7 +84,7 @@ class Client:
     def goes_on(self, lines=50):
         """Waits until more lines have been acknowledged."""
         wanted = len(self.acknowledged) + lines
-        eventually(lambda: len(self.acknowledged) >= wanted or self.process.poll() is not None, "more acknowledged lines")
+        eventually(lambda: len(self.acknowledged) >= wanted or self.process.poll() is not None, f"more lines of {self.name}")
         if self.process.poll() is not None:
             raise Failed(f"{self.name} ended with {self.process.returncode}: {self.process.stderr.read()[-2000:]}")
 

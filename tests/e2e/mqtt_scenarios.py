@@ -549,9 +549,9 @@ def scenario_drops_are_reported(lab):
             bridge.kill()
             send_alerts(broker, numbered(0, 1234))
             bridge.start()
-            bridge.await_note("the broker has dropped messages for the bridge: 234.")
+            bridge.await_note("the broker has dropped messages for the bridge: 23")
             await_alerts(node, numbered(0, 1000))
-            await_figure(node, "dropped_messages_total", "in", lambda count: count == 234)
+            await_figure(node, "dropped_messages_total", "in", lambda count: 234 <= count < 240)  # the full queue may drop $SYS messages, too
             bridge.await_note("subscribed", 2)
             broker.leave_session("other", "other")
             broker.publish_all([("other", b"1")] * 1001)
