@@ -89,7 +89,8 @@ def serves_others(lab, no_wait_errno):
 
 def scenario_end_of_a_long_list(lab):
     """a pop at the end of a long cold list reads the disk on other threads only"""
-    node, shim = cold_node(lab, *(f"RPUSH list {' '.join(os.urandom(150).hex() for _ in range(3000))}" for _ in range(3)), "RPUSH list last")
+    pushes = ["RPUSH list " + " ".join(os.urandom(150).hex() for _ in range(3000)) for _ in range(3)]
+    node, shim = cold_node(lab, *pushes, "RPUSH list last")
     shim.fail_no_wait_reads(errno.EAGAIN)
     with speaks(node) as client:
         check_equal(client.ask(*words("BRPOP list 0")), [b"list", b"last"], "the element")

@@ -551,7 +551,7 @@ def scenario_drops_are_reported(lab):
             bridge.start()
             bridge.await_note("the broker has dropped messages for the bridge: 23")
             await_alerts(node, numbered(0, 1000))
-            await_figure(node, "dropped_messages_total", "in", lambda count: 234 <= count < 240)  # the full queue may drop $SYS messages, too
+            await_figure(node, "dropped_messages_total", "in", lambda count: 234 <= count < 240)  # $SYS messages may count, too
             bridge.await_note("subscribed", 2)
             broker.leave_session("other", "other")
             broker.publish_all([("other", b"1")] * 1001)

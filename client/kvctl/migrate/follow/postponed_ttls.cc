@@ -29,9 +29,9 @@ std::optional<std::int64_t> real_deadline(const starling::RedisReply& reply) {
   return at > 0 && at < postponable_ms ? std::optional(at) : std::nullopt;
 }
 
-using PostponedKeys = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;
+using KeysWithTtls = std::map<std::pair<std::uint8_t, std::string>, std::set<std::string>>;
 
-Result<std::uint64_t> restore_deadlines(Client& client, const PostponedKeys& keys) {
+Result<std::uint64_t> restore_deadlines(Client& client, const KeysWithTtls& keys) {
   std::vector<Command> queries;
   for (const auto& [name, fields] : keys) {
     for (const char* command : {"PEXPIRETIME", "TYPE"}) {
@@ -117,7 +117,7 @@ Result<std::uint64_t> PostponedTtls::restore(Client& client) {
   std::uint64_t expired = 0;
   while (!keys_.empty()) {
     constexpr std::size_t max_keys = 1000;
-    PostponedKeys keys;
+    KeysWithTtls keys;
     while (!keys_.empty() && keys.size() < max_keys) {
       keys.insert(keys_.extract(keys_.begin()));
     }
