@@ -113,6 +113,10 @@ def scenario_feed_and_databases(lab):
     for user, open_ones in ("shop17", [0]), ("third", [0, 3]), ("any", [0, 1, 3]):
         with native.Connection(hub.doors["client"], login=(user, user)) as connection:
             check_equal([db for db in (0, 1, 3) if not is_refused(connection, "get", OWN, db=db)], open_ones, f"the databases of {user}")
+    run_all(hub, "ACL SETUSER reader on >reader ~* +@all -select +select|0")
+    with native.Connection(hub.doors["client"], login=("reader", "reader")) as connection:
+        for code in "export", "backup", "conflicts", "verify":
+            check(is_refused(connection, code, ""), f"{code} shows other databases")
 
 
 def is_refused(connection, code, key, *args, **options):

@@ -15,7 +15,7 @@ from backup_scenarios import ask_all, redis, restored
 from edge_scenarios import change_all_types, write_all_types
 from expiry_scenarios import clock_off
 from harness import BIN, ROOT, check, check_contains, check_equal, count_up, cut_off, eventually
-from relay import arrivals, relay
+from relay import SlowLink, arrivals, distant_nodes, relay
 from shards import ShardedCluster, ask
 
 RETENTION = "--feed-retention", "1h"
@@ -198,7 +198,7 @@ def scenario_a_clock_that_is_ahead(lab):
 
 
 def scenario_a_long_flush(lab):
-    """a flush of many entries is one line, and a cut by its ID, by a time or by a command in its middle brings back all counters"""
+    """a flush of many entries is one line; a cut by its ID or time brings back all counters, and one in its middle warns"""
     a = lab.node("a", *RETENTION)
     back_up(a)
     for part in range(10):
@@ -212,10 +212,26 @@ def scenario_a_long_flush(lab):
     ids = [line["id"] for line in log_of(a, "--keys", "other:*")]
     earlier = ids.index(flush["id"])
     check(len(ids) > earlier + 2, "no other command ran during the flush")
-    for cut in ("--before", flush["id"]), ("--until", middle.isoformat()), ("--before", ids[earlier + 1]):
+    done = a.kvctl(*undo_words(lab, "--before", ids[earlier + 2], name="middle.backup"))
+    check_contains(done.stderr, f"only a part of it; --before {flush['id']}", "the warning")
+    ask_all(redis(a), ["SELECT", 1], ["FLUSHDB"])
+    a.ok("restore", lab.path / "middle.backup", "--keys", "other:*")
+    check_equal(a.ok("--db", "1", "redis", "DBSIZE").strip(), str(earlier + 1), "the other writes before the cut")
+    for cut in ("--before", flush["id"]), ("--until", middle.isoformat()):
         check_contains(a.ok(*undo_words(lab, *cut)), f": {50_000 + earlier} keys", f"the result of {cut}")
     restored(a, lab.path / "undo.backup")
     check_equal(ask(a, "MGET", "c0:1", "c9:5000"), [b"1", b"1"], "counters")
+
+
+def scenario_a_member_that_lags(lab):
+    """an undo at a member that lags waits for the writes that the others have"""
+    with distant_nodes(lab, "ab", SlowLink(0.01, 500_000), RETENTION) as (a, b):
+        a.start()
+        b.start()
+        a.wait_converged()
+        back_up(a)
+        ask_all(redis(b), *(["SET", f"order:{number}", os.urandom(10_000)] for number in range(200)))
+        check_contains(a.ok(*undo_words(lab, "--until", now())), ": 200 keys", "the result")
 
 
 def scenario_a_gap_after_a_transfer(lab):

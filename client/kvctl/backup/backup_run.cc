@@ -223,10 +223,9 @@ std::optional<cli::Failure> BackupRun::prune() {
         "that is gone, delete them by hand",
         node_.facts.name, fmt::join(pruning->richer, ", ")));
   }
-  if (!pruning->before_fall.empty()) {
+  for (const std::string& path : pruning->before_falls) {
     note(fmt::format(
-        "--keep spares {}, because more than half of its keys were gone in the next backup",
-        pruning->before_fall));
+        "--keep spares {}, because more than half of its keys were gone in the next backup", path));
   }
   deleted_ = pruning->deleted;
   return std::nullopt;

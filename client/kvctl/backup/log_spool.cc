@@ -91,7 +91,8 @@ bool LogSpool::add(const Run& run, const Cut& cut, VersionVector& position) {
     move_past(entry, position);
     const auto unix_ms = static_cast<std::int64_t>(hlc_unix_ms(entry.hlc));
     if (entry.part_start > 0) {
-      long_commands_[command_of(entry)] = entry.last();
+      const LongCommand begun{command_of(entry), 0, std::string(entry.ops.front().key.object.key)};
+      long_commands_.try_emplace(begun.first, begun).first->second.last = entry.last();
     }
     if (cut.before == entry.dot(0)) {
       named_ms_ = unix_ms;
@@ -119,15 +120,14 @@ bool LogSpool::cuts_into(const VersionVector& base) const {
       stops_, [&](const auto& stop) { return base.covers({stop.first, stop.second}); });
 }
 
-bool LogSpool::exclude_partial_commands(const VersionVector& applied) {
-  bool found = false;
-  for (const auto& [first, last] : long_commands_) {
-    if (applied.covers(first) && !applied.covers({first.origin, last})) {
-      stop_at(first);
-      found = true;
+std::vector<LogSpool::LongCommand> LogSpool::partial_commands(const VersionVector& applied) const {
+  std::vector<LongCommand> partial;
+  for (const auto& [first, command] : long_commands_) {
+    if (applied.covers(first) && !applied.covers({first.origin, command.last})) {
+      partial.push_back(command);
     }
   }
-  return found;
+  return partial;
 }
 
 FileResult<void> LogSpool::for_each_run(const std::function<bool(Run&)>& use) const {

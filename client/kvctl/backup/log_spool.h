@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "client/kvctl/backup/backup_file.h"
@@ -36,9 +37,14 @@ class LogSpool {
   [[nodiscard]] std::optional<std::int64_t> named_ms() const { return named_ms_; }
   // True if the backup itself has a part of a command that the cut leaves out.
   [[nodiscard]] bool cuts_into(const VersionVector& base) const;
-  // Moves the cut before each long command of which `applied` has only a part. False if there is
-  // none.
-  bool exclude_partial_commands(const VersionVector& applied);
+  // A command whose writes are several entries.
+  struct LongCommand {
+    Dot first;
+    std::uint64_t last = 0;  // the number of its last op
+    std::string key;         // of its first op
+  };
+  // Those of which `applied` has only a part.
+  [[nodiscard]] std::vector<LongCommand> partial_commands(const VersionVector& applied) const;
 
   // Passes the encoded runs before the cut, until `use` returns false.
   [[nodiscard]] FileResult<void> send(const std::function<bool(std::string_view)>& use) const;
@@ -57,8 +63,8 @@ class LogSpool {
 
   std::unique_ptr<std::FILE, Close> file_;
   std::uint64_t bytes_ = 0;
-  std::map<Origin, std::uint64_t> stops_;       // the first op of each origin to leave out
-  std::map<Dot, std::uint64_t> long_commands_;  // the first op, and the number of the last
+  std::map<Origin, std::uint64_t> stops_;     // the first op of each origin to leave out
+  std::map<Dot, LongCommand> long_commands_;  // by their first op
   std::optional<std::int64_t> named_ms_;
 };
 

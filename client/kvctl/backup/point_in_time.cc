@@ -4,6 +4,7 @@
 #include <chrono>
 #include <filesystem>
 #include <ranges>
+#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 #include "client/kvctl/backup/conversion.h"
 #include "client/kvctl/backup/directory.h"
 #include "client/kvctl/backup/snapshot_copy.h"
+#include "client/kvctl/base/terminal.h"
 #include "common/try.h"
 
 namespace starling::backup {
@@ -33,6 +35,7 @@ class Rewind {
 
   // Takes the newest backup that fits.
   OrFailure<Index> run() {
+    await_other_members();
     std::string misfit;  // why the newest one does not
     for (const std::string& path : candidates() | std::views::reverse) {
       const auto base = Backup::open(path);
@@ -58,6 +61,39 @@ class Rewind {
   }
 
  private:
+  // False if the node still lacks some of these writes after the timeout, or does not answer.
+  bool await_writes(cli::Session& session, const VersionVector& writes) const {
+    using namespace std::chrono_literals;
+    const auto deadline = std::chrono::steady_clock::now() + session_.globals().timeout_or(60s);
+    NodeQueries node = backup_queries(session);
+    for (;; std::this_thread::sleep_for(100ms)) {
+      const auto log = ask_log(node, {});
+      if (!log || writes.leq(log->applied) || std::chrono::steady_clock::now() > deadline) {
+        return log && writes.leq(log->applied);
+      }
+    }
+  }
+
+  // A node that lags has a whole log, but lacks the latest writes before the cut.
+  void await_other_members() {
+    for (const NodeMember& member : node_.members) {
+      if (!member.is_peer) {
+        continue;
+      }
+      cli::Session session = session_at(member, session_.globals());
+      NodeQueries peer = backup_queries(session);
+      if (const auto log = ask_log(peer, {}); !log) {
+        note(fmt::format("warning: cannot ask {} whether {} has all of its writes: {}", member.name,
+                         node_.name, log.error().message));
+      } else if (!await_writes(session_, log->applied)) {
+        note(
+            fmt::format("warning: {0} lacks writes of {1}, so the result may lack them, too; "
+                        "address {1}, or raise --timeout",
+                        node_.name, member.name));
+      }
+    }
+  }
+
   std::vector<std::string> candidates() const {
     std::error_code ignored;
     if (!std::filesystem::is_directory(point_.from, ignored)) {
@@ -99,16 +135,19 @@ class Rewind {
   // nullopt if the node lacks writes that the backup has.
   OrFailure<std::optional<Log>> read_log_of(cli::Session& session, const VersionVector& base) {
     NodeQueries node = backup_queries(session);
+    // Another member must not make the result shorter.
+    if (required_ && !await_writes(session, *required_)) {
+      return std::unexpected(failure_of({.what = "the node has lost writes, or does not answer",
+                                         .where = session.where(),
+                                         .advice = "try again"},
+                                        "backup"));
+    }
     const auto extent = ask_log(node, base);
     if (!extent) {
       return std::unexpected(failure_of(extent.error(), "backup", session));
     }
     if (!base.leq(extent->applied)) {
       return std::nullopt;
-    }
-    // Another member must not make the result shorter.
-    if (required_ && !required_->leq(extent->applied)) {
-      return std::unexpected(cli::Failure());
     }
     required_ = required_.value_or(extent->applied);
     auto spool = TRY(LogSpool::read(session, base, *extent, point_.cut));
@@ -153,14 +192,10 @@ class Rewind {
                        .cut_ms = std::min(*cut_ms, now_ms()),
                        .memory_bytes = point_.memory_bytes,
                        .log = log->spool};
-    // A part of a long command may depend on an entry after the cut, which only the replay shows.
-    while (!log->spool.cuts_into(known)) {
+    if (!log->spool.cuts_into(known)) {
       const auto conversion = TRY(or_failure(Conversion::start(base, point_.kvd)));
       const Replayed replayed = TRY(or_failure(conversion->replay(order)));
-      if (point_.cut.until_ms && replayed.newest_of_base_ms >= *cut_ms) {
-        break;
-      }
-      if (!log->spool.exclude_partial_commands(replayed.applied)) {
+      if (!point_.cut.until_ms || replayed.newest_of_base_ms < *cut_ms) {
         note("replayed the log onto " + base.file().path());
         return finish(*conversion, order, replayed.applied);
       }
@@ -175,6 +210,13 @@ class Rewind {
     index.time_ms = order.cut_ms;
     index.cut.clear();
     put_version_vector(index.cut, applied);
+    // A cut before such a command would also drop every other write since its start.
+    for (const LogSpool::LongCommand& command : order.log.partial_commands(applied)) {
+      note(
+          fmt::format("warning: a long command was still writing {} at the cut, and the result has "
+                      "only a part of it; --before {} cuts at its start",
+                      cli::escaped_key(command.key), id_text(command.first)));
+    }
     if (const auto& until_ms = point_.cut.until_ms) {
       const std::uint64_t omitted = TRY(or_failure(order.log.count_omitted(applied, *until_ms)));
       if (omitted > 0) {

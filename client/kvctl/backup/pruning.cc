@@ -52,9 +52,12 @@ std::set<std::string> without_needed(const std::set<std::string>& old,
   return names;
 }
 
-// Null if no backup has less than half of the keys of the one before it.
-const ListedBackup* before_largest_fall(const std::vector<ListedBackup>& all, const Index& fresh) {
-  const ListedBackup* found = nullptr;
+// The backups before the largest and the latest fall to less than half of the keys. A split is
+// none.
+std::vector<const ListedBackup*> before_falls(const std::vector<ListedBackup>& all,
+                                              const Index& fresh) {
+  const ListedBackup* before_largest = nullptr;
+  const ListedBackup* before_latest = nullptr;
   const ListedBackup* previous = nullptr;
   std::uint64_t largest = 0;
   for (const ListedBackup& backup : all) {
@@ -64,13 +67,15 @@ const ListedBackup* before_largest_fall(const std::vector<ListedBackup>& all, co
     }
     const std::uint64_t before = previous == nullptr ? 0 : previous->index->key_count.value_or(0);
     const std::uint64_t after = backup.index->key_count.value_or(0);
-    if (after < before && before - after > after && before - after >= largest) {
-      largest = before - after;
-      found = previous;
+    if (after < before && before - after > after && previous->index->slots == backup.index->slots) {
+      before_latest = previous;
+      before_largest = before - after >= largest ? previous : before_largest;
+      largest = std::max(largest, before - after);
     }
     previous = &backup;
   }
-  return found;
+  return largest == 0 ? std::vector<const ListedBackup*>()
+                      : std::vector{before_largest, before_latest};
 }
 
 }  // namespace
@@ -80,9 +85,10 @@ FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
   const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
   std::set<std::string> old = names_beyond(all, file.index(), keep);
   Pruning pruning;
-  if (const ListedBackup* backup = before_largest_fall(all, file.index());
-      backup != nullptr && file.index().covers(*backup->index) && old.erase(backup->name) > 0) {
-    pruning.before_fall = backup->path;
+  for (const ListedBackup* backup : before_falls(all, file.index())) {
+    if (file.index().covers(*backup->index) && old.erase(backup->name) > 0) {
+      pruning.before_falls.push_back(backup->path);
+    }
   }
   const std::set<std::string> unneeded = without_needed(old, all);
   for (const ListedBackup& backup : all) {

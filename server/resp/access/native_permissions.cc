@@ -71,9 +71,11 @@ bool is_limited_to_databases(const User& user) {
 }
 
 // A native command names its database without SELECT. `begin_restore` changes which nodes the whole
-// cluster admits.
+// cluster admits, and the commands for all keys read every database.
 std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::Command& command) {
-  const bool is_of_cluster = command.code == CommandCode::begin_restore;
+  const bool is_of_cluster =
+      command.code == CommandCode::begin_restore || command.code == CommandCode::verify ||
+      wire::native_command(command.code).has(wire::NativeCommand::reads_all_keys);
   const bool is_of_mirror =
       (command.code == CommandCode::get || command.code == CommandCode::set) &&
       is_upload_count(command.db, command.key);
@@ -85,7 +87,9 @@ std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::C
   if (!is_of_cluster && user.check(*find_command(words[0]), words).denial == Denial::none) {
     return std::nullopt;
   }
-  const std::string what = is_of_cluster ? "restore a backup" : "use the database " + db;
+  const std::string what = command.code == CommandCode::begin_restore ? "restore a backup"
+                           : is_of_cluster                            ? "read all databases"
+                                                                      : "use the database " + db;
   return NativeRefusal{no_permission(user, what + ": a rule +select|N limits it to some databases"),
                        "command", "select"};
 }
