@@ -112,9 +112,8 @@ std::vector<MemberCheck> checks_of(Session& session, const StatusView& view, std
       continue;
     }
     Globals globals = session.globals();
-    if (!member.self) {
-      globals.nodes = {member.client};
-    }
+    // With several addresses, a lost connection would go on at another member.
+    globals.nodes = {member.self ? session.client().connected_to() : member.client};
     members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
                     rate);
   }

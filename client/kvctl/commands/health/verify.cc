@@ -1,12 +1,10 @@
-// The command verify: reads all stored data at every member, compares it, and lets a majority
-// repair one member.
+// The command verify: reads all stored data at every member, compares it, and names the members
+// that a majority outvotes.
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <expected>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -26,7 +24,6 @@
 namespace starling::cli {
 namespace {
 
-using namespace std::chrono_literals;
 using Json = nlohmann::ordered_json;
 
 std::string field_text(const Json& line, const char* name) {
@@ -51,8 +48,7 @@ struct Findings {
   }
 };
 
-// `repaired` describes a repair before these findings; null if there was none.
-void print_as_json(const Findings& findings, const Json& repaired) {
+void print_as_json(const Findings& findings) {
   Json outvoted = Json::array();
   for (const std::size_t member : findings.vote.outvoted) {
     outvoted.push_back(findings.members[member].name());
@@ -64,7 +60,7 @@ void print_as_json(const Findings& findings, const Json& repaired) {
   const Json all{{"sound", findings.is_valid()}, {"read", read},
                  {"damaged", findings.damaged},  {"diverged", findings.diverged},
                  {"lagging", findings.lagging},  {"unreachable", findings.unreachable},
-                 {"outvoted", outvoted},         {"repaired", repaired}};
+                 {"outvoted", outvoted}};
   print_line(all.dump());
 }
 
@@ -119,10 +115,12 @@ Failure failure_of(const Findings& findings, Session& session) {
           findings.diverged.empty()
               ? "a node that detects corruption copies the state of another member automatically"
           : findings.is_repairable()
-              ? "`kvctl verify --repair` repairs one outvoted member in each run"
+              ? "back up the outvoted member, and check the values, because members that have "
+                "copied a "
+                "wrong state also vote; then run `kvctl -n NODE repair --from " +
+                    findings.members[findings.vote.source.value_or(0)].name() + "` there"
               : "no intact member is in a majority for all these keys; choose the one with the "
-                "correct "
-                "values, and run `kvctl -n NODE repair --from NAME` at each wrong one"};
+                "correct values, and run `kvctl -n NODE repair --from NAME` at each wrong one"};
 }
 
 // Reads all members. Compares the first with all others, and these with each other only if any key
@@ -188,38 +186,6 @@ std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
   return findings;
 }
 
-// Returns when the member has the state of the source.
-std::expected<void, Failure> repair_member(const MemberCheck& wrong, const std::string& source) {
-  Session& session = wrong.session();
-  const auto failure = [&](int exit, const char* code, const std::string& what,
-                           std::string advice) {
-    return std::unexpected(Failure{.exit = exit,
-                                   .code = code,
-                                   .what = "verify: " + wrong.name() + " is outvoted, but " + what,
-                                   .where = session.where(),
-                                   .cause = {},
-                                   .advice = std::move(advice)});
-  };
-  const StatusView before = TRY(status_at(session));
-  if (!before.has_join.has_value()) {
-    return failure(exit_refused, "refused", "a node before 0.4.0 would copy any member",
-                   "upgrade it, or run `kvctl repair` there");
-  }
-  if (const auto begun =
-          session.client().execute({{.code = CommandCode::repair, .args = {source}}});
-      !begun) {
-    return std::unexpected(failure_at(session, begun.error()));
-  }
-  const auto end = std::chrono::steady_clock::now() + session.globals().timeout_or(1h);
-  for (; std::chrono::steady_clock::now() < end; std::this_thread::sleep_for(200ms)) {
-    if (const auto view = status_at(session); view && view->ready_for_writes) {
-      return {};
-    }
-  }
-  return failure(exit_timeout, "timeout", "its repair has not ended in time",
-                 "the repair continues; `kvctl status` there shows its progress");
-}
-
 // For starling_last_verify_age_seconds. A report that fails, as at a node before 0.4.0, leaves the
 // age as it is.
 void report_clean_run(const Findings& findings) {
@@ -243,28 +209,13 @@ int run_verify(Session& session, const Invocation& call) {
     }
     rate = *rate_option;
   }
-  auto findings = examine(session, rate);
-  Json repaired;
-  if (findings && findings->is_repairable() && call.has("--repair")) {
-    const MemberCheck& wrong = findings->members[findings->vote.outvoted.front()];
-    const std::string& source = findings->members[findings->vote.source.value_or(0)].name();
-    if (!globals.json) {
-      print_as_text(*findings);
-      print_line(escaped(fmt::format("repairing {} from {}", wrong.name(), source)));
-      (void)flush_output();
-    }
-    if (const auto done = repair_member(wrong, source); !done) {
-      return fail(globals, done.error());
-    }
-    repaired = {{"member", wrong.name()}, {"from", source}, {"diverged", findings->diverged}};
-    findings = examine(session, rate);
-  }
+  const auto findings = examine(session, rate);
   if (!findings) {
     return fail(globals, findings.error());
   }
   report_clean_run(*findings);
   if (globals.json) {
-    print_as_json(*findings, repaired);
+    print_as_json(*findings);
     return findings->is_valid() ? exit_ok : exit_unhealthy;
   }
   print_as_text(*findings);
