@@ -142,7 +142,7 @@ void Node::Impl::after_second() {
   }
   load_.sample(node_.counters);
   const std::uint64_t resident_bytes = process_usage().resident_bytes;
-  const DiskUsage disk = disk_usage(config_.data);
+  const DiskUsage disk = disk_usage(config_.data / "LOCK");  // none in an emptied directory
   node_.core->set_resources(
       {.cpu_permille = static_cast<std::uint64_t>(load_.rates().cpu_cores * 1000),
        .resident_bytes = resident_bytes,

@@ -15,7 +15,7 @@ namespace {
 struct Barrier {
   std::uint64_t node = 0;
   std::uint64_t begun_us = 0;
-  std::uint64_t goal_us = 0;  // when the goal was set; 0: not yet
+  std::uint64_t goal_links = 0;  // the fingerprint of the links when the goal was set; 0: not yet
   VersionVector goal{};
 };
 
@@ -23,7 +23,7 @@ std::string token_of(const Barrier& barrier) {
   std::string bytes;
   put_be(bytes, barrier.node);
   put_be(bytes, barrier.begun_us);
-  put_be(bytes, barrier.goal_us);
+  put_be(bytes, barrier.goal_links);
   put_version_vector(bytes, barrier.goal);
   return to_base64(bytes);
 }
@@ -45,22 +45,25 @@ std::string check_barrier(std::string_view token, std::uint64_t node, const Vers
     barrier = {.node = node, .begun_us = now.monotonic_us};
   }
   // A member that has connected since may bring earlier writes.
-  if (std::ranges::any_of(
-          links, [&](const Link* link) { return link->timing.opened_us >= barrier.goal_us; })) {
-    barrier.goal_us = 0;
+  std::uint64_t fingerprint = 1;
+  for (const Link* link : links) {
+    fingerprint += link->node + link->timing.opened_us;
+  }
+  if (barrier.goal_links != fingerprint) {
+    barrier.goal_links = 0;
   }
   // The V of a member is newer than the barrier once it has echoed a later heartbeat.
-  if (barrier.goal_us == 0 && std::ranges::none_of(links, [&](const Link* link) {
+  if (barrier.goal_links == 0 && std::ranges::none_of(links, [&](const Link* link) {
         return link->timing.round_trip.is_under_way(barrier.begun_us + 1);
       })) {
-    barrier.goal_us = now.monotonic_us;
+    barrier.goal_links = fingerprint;
     barrier.goal = applied;
     for (const Link* link : links) {
       barrier.goal.join(link->applied);
     }
   }
   const bool has_passed =
-      barrier.goal_us != 0 && barrier.goal.leq(applied) &&
+      barrier.goal_links != 0 && barrier.goal.leq(applied) &&
       std::ranges::all_of(links, [&](const Link* link) { return barrier.goal.leq(link->applied); });
   JsonWriter json;
   json.begin_object().key("token").value(token_of(barrier));

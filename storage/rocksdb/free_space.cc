@@ -34,10 +34,12 @@ std::uint64_t FreeSpace::free_bytes() const {
   const std::int64_t now = std::int64_t{time.tv_sec} * 1'000'000'000 + time.tv_nsec;
   if (now >= next_question_ns_.load(std::memory_order_relaxed)) {
     struct statvfs disk{};
-    if (::statvfs(directory_.c_str(), &disk) == 0) {
+    const bool has_lock = ::statvfs((directory_ / "LOCK").c_str(), &disk) == 0;
+    if (!has_lock && errno == ENOENT && had_lock_) {
+      free_bytes_ = 0;  // the open log would accept writes, but no start would find them
+    } else if (has_lock || ::statvfs(directory_.c_str(), &disk) == 0) {  // or the last value stays
+      had_lock_ = had_lock_ || has_lock;
       free_bytes_ = std::uint64_t{disk.f_bavail} * disk.f_frsize;
-    } else if (errno == ENOENT) {  // after other errors the last value stays
-      free_bytes_ = 0;             // the open log would accept writes, but no start would find them
     }
     next_question_ns_ = now + between_questions.count();
   }

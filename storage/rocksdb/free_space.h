@@ -42,6 +42,7 @@ class FreeSpace {
  private:
   std::filesystem::path directory_;
   std::uint64_t reserve_bytes_;
+  mutable std::atomic<bool> had_lock_ = false;  // if that file goes, the directory was deleted
   mutable std::atomic<std::int64_t> next_question_ns_{0};
   mutable std::atomic<std::uint64_t> free_bytes_{UINT64_MAX};
 };

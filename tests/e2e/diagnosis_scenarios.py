@@ -52,6 +52,9 @@ def scenario_table_of_states(lab):
     a.fails(7, "set", "k", "no start would find it")
     moved.rename(a.data)
     eventually(a.is_ready, "the node serves again with its directory")
+    (a.data / "LOCK").unlink()
+    eventually(lambda: "the data directory was deleted" in a.http("/readyz")[1], "the node notices an emptied directory")
+    a.fails(7, "set", "k", "no start would find it")
 
 
 def scenario_removal_is_announced(lab):
