@@ -75,7 +75,9 @@ bool Request::may_come_from_elsewhere() const {
 // origin by a header that other origins cannot add without a CORS preflight, which is refused.
 bool Request::may_be_cross_site() const {
   if (const std::string_view site = header(connection, "Sec-Fetch-Site"); !site.empty()) {
-    return site != "same-origin" && site != "none";
+    const bool is_prefetch =
+        !header(connection, "Sec-Purpose").empty();  // any page may ask for one
+    return site != "same-origin" && (site != "none" || is_prefetch);
   }
   const std::string_view agent = header(connection, MHD_HTTP_HEADER_USER_AGENT);
   const bool is_browser = !header(connection, "Origin").empty() ||

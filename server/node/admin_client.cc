@@ -61,6 +61,9 @@ void AdminClient::ask(const http::AdminQuery& query, Done done) {
   const auto user = redis_.users().find(query.user);
   if (!user) {
     done(std::unexpected(http::CoreRefusal{"this user does not exist any more", true}));
+  } else if (!resp::may_use_database(*user, query.db)) {
+    done(std::unexpected(
+        http::CoreRefusal{"this user has no permission to use this database", true}));
   } else if (query.kind == conflicts) {
     request({CommandCode::conflicts, 0, {}, {}, max_conflicts}, std::move(done));
   } else if (query.kind == keys) {

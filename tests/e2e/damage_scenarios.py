@@ -148,7 +148,10 @@ def scenario_damage_names_no_key(lab):
     eventually(lambda: "stored data is corrupt" in a.http("/faults")[1], "the fault is listed")
     for path in "/readyz", "/readyz?for=reads", "/health", "/faults", "/metrics":
         check(not re.search(r"key \d", a.http(path)[1]), f"{path} names a key: {a.http(path)[1][:500]}")
-    a.ok("redis", "ACL", "SETUSER", "default", ">secret")
+    a.ok("redis", "ACL", "SETUSER", "admin", "on", "nopass", "~*", "+@all")
+    a.ok("redis", "ACL", "SETUSER", "default", "resetkeys")
+    check_contains(a.kvctl("verify").stderr, "no permission", "verify without a login")
+    a.ok("--user", "admin", "redis", "ACL", "SETUSER", "default", ">secret", env={"KVCTL_PASSWORD": "any"})
     eventually(lambda: "stored data is corrupt\n" in a.http("/readyz")[1], "/readyz gives only the kind of the problem")
 
 
@@ -207,8 +210,8 @@ def plant(nodes, node, old, new):
         eventually(lambda: all(member["state"] == "up" for member in one.status()["members"]) and one.is_ready(), "all are connected")
 
 
-def scenario_majority_repairs(lab):
-    """the weekly unit repairs the outvoted member beside writes, also if it asks that one; without a majority it only reports"""
+def scenario_majority_outvotes(lab):
+    """the weekly unit names the outvoted member beside writes, also if it asks that one, and its advice repairs it"""
     need_program("systemd-analyze", "systemd")
     units = [lab.path / f"kvctl-verify.{kind}" for kind in ("service", "timer")]
     for unit in units:
@@ -234,11 +237,12 @@ def scenario_majority_repairs(lab):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         writer = pool.submit(churn, b, stop)
         try:
-            said = a.ok(*weekly)
+            said = a.fails(6, *weekly)
         finally:
             stop.set()
         writer.result()
-    check_contains(said, "repairing a from", "the output")
+    a.ok(*re.search(r"-n NODE (repair --from [bc])", said).group(1).split())
+    eventually(lambda: a.kvctl(*weekly).returncode == 0, "a clean run")
     check_equal([node.ok("get", "quiet") for node in nodes], ["the right text"] * 3, "the values after the repair")
     plant(nodes, b, b"the right text", b"the other text")
     plant(nodes, c, b"the right text", b"the third text")

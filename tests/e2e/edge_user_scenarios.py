@@ -117,6 +117,8 @@ def scenario_feed_and_databases(lab):
     with native.Connection(hub.doors["client"], login=("reader", "reader")) as connection:
         for code in "export", "backup", "conflicts", "verify":
             check(is_refused(connection, code, ""), f"{code} shows other databases")
+    for path in "/why?db=5&key=k", "/keys?db=5", "/value?db=5&key=k", "/conflicts":
+        check_equal(get_as(hub, "reader", path)[0], 403, f"the status of {path}")
 
 
 def is_refused(connection, code, key, *args, **options):

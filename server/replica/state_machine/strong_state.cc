@@ -8,8 +8,9 @@
 
 namespace starling::replica {
 
+// It does not name the key, because visitors may read it in /health.
 std::string wrote_strong_key(const ObjectKey& key) {
-  return "it has written the strong key " + key_for_people(key) +
+  return "it has written a strong key of database " + std::to_string(key.db) +
          " without knowing its rule; run `kvctl forget` for that node at a member";
 }
 

@@ -70,6 +70,10 @@ bool is_limited_to_databases(const User& user) {
   return has_rule && !may_select("");
 }
 
+bool is_anonymous(const User& user) {
+  return user.name == "default" && std::ranges::count(user.flags(), "nopass") > 0;
+}
+
 // A native command names its database without SELECT. `begin_restore` changes which nodes the whole
 // cluster admits, and the commands for all keys read every database.
 std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::Command& command) {
@@ -103,6 +107,9 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
     }
     if (auto refused = refusal_of_database(user, command)) {
       return refused;
+    }
+    if (command.code == CommandCode::verify && is_anonymous(user) && !may_see_data(user)) {
+      return NativeRefusal{no_permission(user, "verify, which names keys; log in"), "key", "*"};
     }
     const wire::NativeCommand& row = wire::native_command(command.code);
     const std::optional<KeyUse> needed_use = needed_use_of_all_keys(row);
@@ -165,8 +172,13 @@ std::string_view native_name(const wire::Request& request) {
   return info == nullptr ? "unknown" : info->name;
 }
 
+bool may_use_database(const User& user, std::uint8_t db) {
+  return !refusal_of_database(user, {CommandCode::get, db, {}, {}, 0});
+}
+
 bool may_see_data(const User& user) {
-  return may_see_status(user) && user.may_read_any_key(*find_command("crdt.conflicts"));
+  return may_see_status(user) && !is_limited_to_databases(user) &&
+         user.may_read_any_key(*find_command("crdt.conflicts"));
 }
 
 bool may_see_status(const User& user) {
