@@ -158,7 +158,7 @@ std::string http_body(std::uint16_t port, std::string_view path) {
 }
 
 std::optional<std::string> server_info(RespConnection& connection, std::string_view name) {
-  const std::string info = connection.must({"INFO", "server"}).text;
+  const std::string info = connection.must({"INFO"}).text;
   const std::string mark = fmt::format("\n{}:", name);
   const auto at = info.find(mark);
   if (at == std::string::npos) {

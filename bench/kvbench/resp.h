@@ -48,7 +48,7 @@ class RespConnection {
 // Returns the body of the reply to GET `path`. Throws Failure.
 [[nodiscard]] std::string http_body(std::uint16_t port, std::string_view path);
 
-// A field of INFO server.
+// A field of INFO.
 [[nodiscard]] std::optional<std::string> server_info(RespConnection& connection,
                                                      std::string_view name);
 
