@@ -16,6 +16,23 @@ namespace {
 using namespace std::chrono_literals;
 using Json = nlohmann::ordered_json;
 
+// One of the given addresses. With all of them, a lost connection would go on at another member.
+std::string address_of(const MemberView& addressed, Globals globals) {
+  const std::vector<std::string> addresses = std::move(globals.nodes);
+  if (addresses.size() == 1) {
+    return addresses.front();
+  }
+  for (const std::string& address : addresses) {
+    globals.nodes = {address};
+    Session session(globals);
+    if (session.client().execute({{.code = CommandCode::status}}) &&
+        session.client().connected_to() == addressed.name) {
+      return address;
+    }
+  }
+  return addressed.client;
+}
+
 }  // namespace
 
 Result<Page> MemberCheck::read_page(std::vector<std::string> args, std::int64_t bytes) {
@@ -112,8 +129,7 @@ std::vector<MemberCheck> checks_of(Session& session, const StatusView& view, std
       continue;
     }
     Globals globals = session.globals();
-    // With several addresses, a lost connection would go on at another member.
-    globals.nodes = {member.self ? session.client().connected_to() : member.client};
+    globals.nodes = {member.self ? address_of(member, globals) : member.client};
     members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
                     rate);
   }
