@@ -243,7 +243,8 @@ def scenario_a_gap_after_a_transfer(lab):
     a.wait_converged()
     back_up(a)
     a.stop()
-    await_truncation(b)
+    for _ in range(2):  # the first truncation may take only writes that a has
+        await_truncation(b)
     b.wait_converged(absent=["a"])
     c.stop()
     a.start()
