@@ -101,7 +101,7 @@ class Page {
   [[nodiscard, gnu::always_inline]] SubkeyView subkey(std::size_t i) const {
     const char* const at = record(i);
     return has_position(kind(i))
-               ? SubkeyView({base().data(), static_cast<std::uint8_t>(*at)}, read_bytes(at + 1))
+               ? SubkeyView(base().substr(0, static_cast<std::uint8_t>(*at)), read_bytes(at + 1))
                : SubkeyView(read_bytes(at));
   }
   [[nodiscard, gnu::always_inline]] CellView cell(std::size_t i) const {
