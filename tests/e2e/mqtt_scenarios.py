@@ -550,8 +550,10 @@ def scenario_drops_are_reported(lab):
             send_alerts(broker, numbered(0, 1234))
             bridge.start()
             bridge.await_note("the broker has dropped messages for the bridge: 23")
-            await_alerts(node, numbered(0, 1000))
-            await_figure(node, "dropped_messages_total", "in", lambda count: 234 <= count < 240)  # $SYS messages may count, too
+            dropped = int(re.search(r"for the bridge: (\d+)", bridge.notes()).group(1))
+            check(dropped >= 234, "too few drops")  # the queue may still hold a message from before the kill
+            await_alerts(node, numbered(0, 1234 - dropped))
+            await_figure(node, "dropped_messages_total", "in", lambda count: count == dropped)
             bridge.await_note("subscribed", 2)
             broker.leave_session("other", "other")
             broker.publish_all([("other", b"1")] * 1001)
