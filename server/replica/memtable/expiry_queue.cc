@@ -46,7 +46,7 @@ void ExpiryQueue::move_hint_limit(std::int64_t now_ms) {
   hint_limit_ms_ = std::max(moved(now_ms, distance_ms), rows_taken_through());
   if (!walk_ && first_unhinted_ms_ <= moved(now_ms, distance_ms / 2) &&
       !mutant("expiry_awaits_checkpoint")) {
-    walk_.emplace();
+    walk_ = HintWalk();
   }
 }
 
