@@ -7,7 +7,7 @@ starling_fuzz(fuzz_client_codec SOURCES fuzz_client_codec.cc DEPS starling_wire)
 starling_fuzz(fuzz_resp_reply SOURCES fuzz_resp_reply.cc DEPS starling_wire)
 starling_fuzz(fuzz_resp_request SOURCES fuzz_resp_request.cc DEPS starling_resp)
 starling_fuzz(fuzz_resp_session SOURCES fuzz_resp_session.cc resp_commands.cc resp_play.cc resp_value.cc
-  DEPS starling_resp starling_turns starling_storage)
+  DEPS starling_resp starling_turns starling_memory_store)
 starling_fuzz(fuzz_dump SOURCES fuzz_dump.cc DEPS starling_resp)
 starling_fuzz(fuzz_json SOURCES fuzz_json.cc DEPS starling_json)
 starling_fuzz(fuzz_rdb SOURCES fuzz_rdb.cc DEPS starling_migration)
