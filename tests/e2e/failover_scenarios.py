@@ -397,6 +397,14 @@ def scenario_haproxy_and_a_node_that_returns(lab):
         eventually(lambda: node_of(old) is None, "HAProxy closes the old connection")
 
 
+def close_and_await_ack(connection):
+    """`close` alone sends no FIN while a child that another scenario has just forked holds a copy of the socket."""
+    fin_wait_2 = bytes([5])
+    connection.socket.shutdown(socket.SHUT_WR)
+    eventually(lambda: connection.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1) == fin_wait_2, "the FIN has arrived")
+    connection.close()
+
+
 def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
     """a write that the client has repeated elsewhere does not overwrite newer values when its node wakes up"""
     a, b = lab.node("a"), lab.node("b", "--io-threads", "1")
@@ -409,7 +417,7 @@ def scenario_a_frozen_node_drops_commands_that_were_given_up(lab):
             given_up.send([[b"SET", b"k", b"late"]])
             patient.send([[b"SET", b"other", b"late"]])
             time.sleep(0.7)
-            given_up.close()
+            close_and_await_ack(given_up)
         finally:
             node.process.send_signal(signal.SIGCONT)
         check_equal(patient.read(), OK, "the reply to the client that has waited")

@@ -70,7 +70,7 @@ def await_truncation(node):
     def beginning():
         return re.findall("begins at.*", node.kvctl("log").stderr)
 
-    first = eventually(beginning, "the log has an entry")
+    first = eventually(lambda: ask(node, "SET", "big0", 0) and beginning(), "the log has an entry")  # a truncation may have emptied it
     ask_all(redis(node), ["CONFIG", "SET", "log-budget", "1M"])
     eventually(lambda: write_megabytes(node, 10) or ask(node, "SAVE") and beginning() != first, "the log is truncated", step=0.5)
 
