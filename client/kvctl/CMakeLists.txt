@@ -110,6 +110,7 @@ starling_library(starling_cli
     commands/lost_commands.cc
     commands/health/member_check.cc
     commands/health/member_comparison.cc
+    commands/health/outvoted_repair.cc
     commands/node_commands.cc
     commands/parse.cc
     commands/profile_command.cc

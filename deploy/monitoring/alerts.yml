@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'The data of {{ $labels.instance }} was last verified {{ $value | humanizeDuration }} ago'
-          description: 'The weekly `kvctl verify` has not run, or has found a fault. See its output.'
+          description: 'The weekly `kvctl verify --repair` has not run, or has found a fault that it cannot repair. See its output.'
       - alert: StarlingWritesStall
         expr: rate(starling_write_stall_seconds_total[5m]) > 0.05
         for: 5m

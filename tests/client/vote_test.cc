@@ -45,5 +45,12 @@ TEST_CASE("a member that lags has no vote") {
   CHECK_FALSE(vote.source);
 }
 
+TEST_CASE("two members do not agree on a key that could not be compared between them") {
+  const Vote vote =
+      count_votes({{0, 1, {"", {"k"}}}, {0, 2, {"", {"k"}}}, {1, 2, {"", {}, {"k"}}}}, 3, 3);
+  CHECK(vote.outvoted.empty());
+  CHECK_FALSE(vote.source);
+}
+
 }  // namespace
 }  // namespace starling::cli

@@ -11,6 +11,7 @@ import threading
 
 from harness import BIN, ROOT, check, check_contains, check_equal, eventually, need_program
 from power_cuts import Resp
+from relay import balancer
 from resp_client import Connection
 
 KEYS = 20_000
@@ -211,7 +212,7 @@ def plant(nodes, node, old, new):
 
 
 def scenario_majority_outvotes(lab):
-    """the weekly unit names the outvoted member beside writes, also if it asks that one, and its advice repairs it"""
+    """the weekly unit saves and repairs the outvoted member beside writes, also through a load balancer, and only with a majority"""
     need_program("systemd-analyze", "systemd")
     units = [lab.path / f"kvctl-verify.{kind}" for kind in ("service", "timer")]
     for unit in units:
@@ -219,6 +220,7 @@ def scenario_majority_outvotes(lab):
     done = subprocess.run(["systemd-analyze", "verify", "--man=no", *units], capture_output=True, text=True, timeout=60)
     check_equal((done.returncode, [line for line in done.stderr.splitlines() if "kvctl-verify" in line]), (0, []), "findings of systemd")
     weekly = shlex.split(re.search(r"ExecStart=\S+ (.*) \$VERIFY_OPTIONS", units[0].read_text()).group(1))
+    weekly[weekly.index("--save-to") + 1] = saved = lab.path / "outvoted"
     age = "starling_last_verify_age_seconds"
 
     a, b, c = nodes = lab.cluster("a", "b", "c")
@@ -233,17 +235,24 @@ def scenario_majority_outvotes(lab):
     check_equal([(node.ok("get", "quiet")[4:9], age in node.metrics()) for node in nodes],
                 [("wrong", False), ("right", False), ("right", False)], "values and metrics before a repair")  # fmt: skip
     eventually(lambda: all(member["state"] == "up" for node in nodes for member in node.status()["members"]), "c is back")
+    refused = a.kvctl("verify", "--repair", "--save-to", units[0] / "below-a-file")
+    check_contains(refused.stderr, "a is outvoted, but not repaired", "without a place for the old state")
+    check_equal((refused.returncode, a.ok("get", "quiet")), (1, "the wrong text"), "exit code and value")
     stop = threading.Event()
-    with concurrent.futures.ThreadPoolExecutor() as pool:
+    with concurrent.futures.ThreadPoolExecutor() as pool, balancer([node.doors["client"] for node in nodes]) as front:
         writer = pool.submit(churn, b, stop)
         try:
-            said = a.fails(6, *weekly)
+            done = subprocess.run([BIN / "kvctl", "-n", front, *weekly], capture_output=True, text=True, timeout=300)
         finally:
             stop.set()
         writer.result()
-    a.ok(*re.search(r"-n NODE (repair --from [bc])", said).group(1).split())
-    eventually(lambda: a.kvctl(*weekly).returncode == 0, "a clean run")
+    check_equal(done.returncode, 0, f"exit code of the weekly run, which said {done.stdout} {done.stderr}")
+    check_contains(done.stdout, "repairing a from", "its output")
     check_equal([node.ok("get", "quiet") for node in nodes], ["the right text"] * 3, "the values after the repair")
+    check("starling_last_backup_age_seconds" not in b.metrics(), "the saved state counts as no backup of the cluster")
+    empty = lab.node("empty")
+    empty.ok("restore", saved)
+    check_equal(empty.ok("get", "quiet"), "the wrong text", "the saved value")
     plant(nodes, b, b"the right text", b"the other text")
     plant(nodes, c, b"the right text", b"the third text")
     check(all(node.metrics()[age] < 600 for node in nodes), "each member keeps the time of the clean run")

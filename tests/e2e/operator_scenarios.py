@@ -218,6 +218,7 @@ def scenario_mends(lab):
         "heal": ((0,), "links"),
         "partition": ((0,), "partitioned"),
         "verify": ((0, 6), "cells read"),
+        "verify --repair": ((0,), "c: unreachable, and not checked"),
         "export": ((0,), '"new"'),
         "forget NAME": ((0,), ""),
     }

@@ -154,7 +154,9 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
-  tell_members();
+  if (order_.is_announced) {
+    tell_members();
+  }
   warn_of_short_log();
   return std::nullopt;
 }

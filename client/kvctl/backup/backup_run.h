@@ -25,6 +25,7 @@ struct BackupOrder {
   std::uint64_t mib_per_second = 0;
   std::size_t keep = 0;                // 0: all
   std::optional<PointInTime> point{};  // --from
+  bool is_announced = true;            // the members count it for the age of the last backup
 };
 
 struct SourceNode {

@@ -230,13 +230,18 @@ std::vector<CommandSpec> cluster_commands() {
        .group = "Cluster",
        .summary = "check all stored data, and compare the members",
        .positionals = {},
-       .options = {{"--rate", "MIB", "limit reads to this many MiB per second (64)"}},
+       .options = {{"--rate", "MIB", "limit reads to this many MiB per second (64)"},
+                   {"--repair", "", "repair one member that a majority outvotes, and verify again"},
+                   {"--save-to", "DIR",
+                    "the directory for the old state of that member (outvoted)"}},
        .details = "Reads every row at the addressed node and at all members that it is connected "
                   "to, while they serve. Lists keys whose rows are corrupt or missing, and keys "
                   "that stay different. Exit code 0 if there are none, else 6. A member is "
                   "outvoted if more than half of all members agree on a key that it has "
-                  "differently. Keys that clients change during the run are not compared.",
-       .examples = "kvctl verify\nkvctl verify --rate 10",
+                  "differently. Keys that clients change during the run are not compared. "
+                  "--repair changes nothing if any key lacks such a majority, or if the old state "
+                  "cannot be saved. It waits for the repair for --timeout (1h).",
+       .examples = "kvctl verify\nkvctl verify --rate 10 --repair",
        .run = run_verify,
        .scope = Scope::shard},
       {.name = "repair",

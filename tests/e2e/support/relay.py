@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import itertools
 import select
 import socket
 import threading
@@ -12,11 +13,12 @@ from harness import count_up, eventually
 
 @contextlib.contextmanager
 def relay(address, pass_on):
-    """Yields another address for the server at `address`. pass_on(client, server) gets the two sockets of each connection,
-    in a thread of its own. Both are closed when it returns."""
-    host, port = address.rsplit(":", 1)
+    """Yields another address for the server at `address`, or for each of a list in turn. pass_on(client, server) gets the two
+    sockets of each connection, in a thread of its own. Both are closed when it returns."""
+    addresses = itertools.cycle(address if isinstance(address, list) else [address])
 
     def connect(client):
+        host, port = next(addresses).rsplit(":", 1)
         with contextlib.suppress(OSError), client, socket.create_connection((host, int(port))) as server:
             for end in client, server:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -37,6 +39,15 @@ def arrivals(*ends):
     """Yields (socket, bytes), until one of the sockets is closed."""
     while data := (sender := select.select(ends, [], [])[0][0]).recv(1 << 16):
         yield sender, data
+
+
+def balancer(addresses):
+    """A load balancer that takes the next server for each connection."""
+    def pass_on(client, server):
+        for sender, data in arrivals(client, server):
+            (server if sender is client else client).sendall(data)
+
+    return relay(addresses, pass_on)
 
 
 class SlowLink:

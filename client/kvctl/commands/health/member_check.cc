@@ -6,6 +6,9 @@
 #include <mutex>
 #include <thread>
 
+#include <fmt/format.h>
+
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/terminal.h"
 #include "common/try.h"
 #include "crdt/varint.h"
@@ -16,11 +19,15 @@ namespace {
 using namespace std::chrono_literals;
 using Json = nlohmann::ordered_json;
 
-// One of the given addresses. With all of them, a lost connection would go on at another member.
-std::string address_of(const MemberView& addressed, Globals globals) {
-  const std::vector<std::string> addresses = std::move(globals.nodes);
-  if (addresses.size() == 1) {
+// One address that leads to the addressed member. The given ones may lead to any member, as those
+// of a load balancer do, so its own comes first.
+std::string address_of(const MemberView& addressed, bool is_sole, Globals globals) {
+  std::vector<std::string> addresses = std::move(globals.nodes);
+  if (is_sole && addresses.size() == 1) {
     return addresses.front();
+  }
+  if (!addressed.client.empty()) {
+    addresses.insert(addresses.begin(), addressed.client);
   }
   for (const std::string& address : addresses) {
     globals.nodes = {address};
@@ -30,16 +37,29 @@ std::string address_of(const MemberView& addressed, Globals globals) {
       return address;
     }
   }
-  return addressed.client;
+  return addresses.front();
 }
 
 }  // namespace
 
 Result<Page> MemberCheck::read_page(std::vector<std::string> args, std::int64_t bytes) {
   constexpr auto timeout = 5min;  // the first page waits for a checkpoint
-  return session_->client().call<Page>(
+  auto page = TRY(session_->client().call<Page>(
       {.code = CommandCode::verify, .db = 0, .key = {}, .args = std::move(args), .number = bytes},
-      {.deadline = session_->globals().timeout_or(timeout)});
+      {.deadline = session_->globals().timeout_or(timeout)}));
+  TRY(check_answerer(session_->client()));
+  return page;
+}
+
+Result<void> MemberCheck::check_answerer(const Client& client) const {
+  if (client.connected_to() == name_) {
+    return {};
+  }
+  return std::unexpected(
+      Error{.code = ErrorCode::bad_request,
+            .message = fmt::format("the address of {} leads to {}; give each member an "
+                                   "--advertise-client address that leads only to it",
+                                   name_, client.connected_to())});
 }
 
 // Reads the data of a quarter of a second at a time, so that clients can use the disk in between.
@@ -101,8 +121,8 @@ Result<std::vector<std::string>> MemberCheck::keys_in(unsigned bucket,
   return std::move(page->items);
 }
 
-// A node waits for the writes that the token of a request names. `status` needs the same right as
-// `verify`.
+// A node waits for the writes that the token of a request names. `status` needs the same permission
+// as `verify`.
 std::expected<bool, CheckError> MemberCheck::catches_up_with(const MemberCheck& source) const {
   const Command status{.code = CommandCode::status};
   Client& ahead = source.session_->client();
@@ -122,6 +142,18 @@ std::expected<bool, CheckError> MemberCheck::catches_up_with(const MemberCheck& 
   return std::unexpected(CheckError{this, answer.error()});
 }
 
+std::expected<StatusView, Failure> status_for_verify(Session& session) {
+  const auto answer = session.client().call<std::string>({.code = CommandCode::status});
+  if (!answer) {
+    return std::unexpected(describe(answer.error(), "verify", session.where(), session.greeted()));
+  }
+  auto view = parse_status(*answer);
+  if (!view) {
+    return std::unexpected(malformed_reply("verify", view.error().message, session.where()));
+  }
+  return std::move(*view);
+}
+
 std::vector<MemberCheck> checks_of(Session& session, const StatusView& view, std::int64_t rate) {
   std::vector<MemberCheck> members;
   for (const MemberView& member : view.members) {
@@ -129,7 +161,8 @@ std::vector<MemberCheck> checks_of(Session& session, const StatusView& view, std
       continue;
     }
     Globals globals = session.globals();
-    globals.nodes = {member.self ? address_of(member, globals) : member.client};
+    globals.nodes = {member.self ? address_of(member, view.members.size() == 1, globals)
+                                 : member.client};
     members.emplace(member.self ? members.begin() : members.end(), member.name, std::move(globals),
                     rate);
   }

@@ -16,6 +16,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/command.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 
 namespace starling::cli {
@@ -47,6 +48,8 @@ class MemberCheck {
   // Waits until this member has the writes that `source` has now. Returns false if that takes more
   // than a few seconds.
   [[nodiscard]] std::expected<bool, CheckError> catches_up_with(const MemberCheck& source) const;
+  // Fails if the last answer to `client` came from another node, as behind a load balancer.
+  [[nodiscard]] Result<void> check_answerer(const Client& client) const;
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] Session& session() const { return *session_; }
@@ -71,6 +74,7 @@ class MemberCheck {
 };
 
 inline constexpr std::int64_t usual_verify_rate = 64;  // MiB per second
+[[nodiscard]] std::expected<StatusView, Failure> status_for_verify(Session& session);
 // One for each connected member. The addressed node comes first.
 [[nodiscard]] std::vector<MemberCheck> checks_of(Session& session, const StatusView& view,
                                                  std::int64_t rate);

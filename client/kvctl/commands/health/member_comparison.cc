@@ -17,7 +17,7 @@ using Json = nlohmann::ordered_json;
 struct KeyDifference {
   std::uint64_t hash = 0;
   std::array<std::string, 2> digests;  // at both members; empty: the key is missing there
-  friend bool operator==(const KeyDifference&, const KeyDifference&) = default;
+  bool has_changed = false;            // since the first round
 };
 using KeyDifferences = std::map<std::string, KeyDifference>;  // by {"db":0,"key":"k"}
 
@@ -53,10 +53,10 @@ std::expected<KeyDifferences, CheckError> different_keys(MemberCheck& one, Membe
   return keys;
 }
 
-// Those of `suspects` that still differ in the same way.
-std::expected<KeyDifferences, CheckError> unchanged_keys(MemberCheck& one, MemberCheck& other,
-                                                         unsigned bucket,
-                                                         const KeyDifferences& suspects) {
+// Those of `suspects` that still differ.
+std::expected<KeyDifferences, CheckError> still_different_keys(MemberCheck& one, MemberCheck& other,
+                                                               unsigned bucket,
+                                                               const KeyDifferences& suspects) {
   // Each hash costs a seek. For more of them a scan of the bucket is faster.
   constexpr std::size_t max_hashes = 1000;
   std::set<std::uint64_t> hashes;
@@ -65,12 +65,11 @@ std::expected<KeyDifferences, CheckError> unchanged_keys(MemberCheck& one, Membe
       hashes.insert(key.hash);
     }
   }
-  auto keys = different_keys(one, other, bucket, hashes);
-  if (keys) {
-    std::erase_if(*keys, [&](const auto& key) {
-      const auto before = suspects.find(key.first);
-      return before == suspects.end() || before->second != key.second;
-    });
+  KeyDifferences keys = TRY(different_keys(one, other, bucket, hashes));
+  std::erase_if(keys, [&](const auto& key) { return !suspects.contains(key.first); });
+  for (auto& [name, key] : keys) {
+    const KeyDifference& before = suspects.at(name);
+    key.has_changed = before.has_changed || before.digests != key.digests;
   }
   return keys;
 }
@@ -90,10 +89,9 @@ std::map<unsigned, KeyDifferences> different_buckets(const MemberCheck& one,
 }  // namespace
 
 // Writes that are on their way make many keys differ. So each round first lets both members catch
-// up with each other, and keeps only the keys that have the same two digests as before. No sound
-// key passes three rounds. Assume that only A has some value in round 1. B has seen this value in
-// round 2, so it lacks it only after a remove. A has seen that remove in round 3, and its digest
-// changes.
+// up with each other. A key has diverged if it has the same two digests in three rounds, which no
+// sound key has. Assume that only A has some value in round 1. B has seen this value in round 2, so
+// it lacks it only after a remove. A has seen that remove in round 3, and its digest changes.
 std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, MemberCheck& other) {
   constexpr int rounds = 3;
   const std::string note = "compares " + one.name() + " with " + other.name();
@@ -110,7 +108,7 @@ std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, Me
     std::uint64_t done = 0;
     for (auto& [bucket, before] : suspects) {
       auto now = TRY(round == 0 ? different_keys(one, other, bucket, {})
-                                : unchanged_keys(one, other, bucket, before));
+                                : still_different_keys(one, other, bucket, before));
       before = std::move(now);
       done += one.cells() / suspects.size();
       progress.show(done, done, note);
@@ -119,8 +117,9 @@ std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, Me
   }
   MemberComparison comparison;
   for (const KeyDifferences& keys : std::views::values(suspects)) {
-    std::ranges::copy(std::views::keys(keys),
-                      std::inserter(comparison.diverged, comparison.diverged.end()));
+    for (const auto& [name, key] : keys) {
+      (key.has_changed ? comparison.uncompared : comparison.diverged).insert(name);
+    }
   }
   return comparison;
 }

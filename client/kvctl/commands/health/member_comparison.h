@@ -10,8 +10,9 @@
 namespace starling::cli {
 
 struct MemberComparison {
-  std::string lagging;             // the member that lacks writes of the other; empty: none
-  std::set<std::string> diverged;  // for example {"db":0,"key":"k"}
+  std::string lagging;                 // the member that lacks writes of the other; empty: none
+  std::set<std::string> diverged;      // for example {"db":0,"key":"k"}
+  std::set<std::string> uncompared{};  // keys that were never equal, but changed in the meantime
 };
 
 // Finds the keys that differ although both members have applied the same writes to them. Clients

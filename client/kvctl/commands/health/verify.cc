@@ -1,5 +1,5 @@
-// The command verify: reads all stored data at every member, compares it, and names the members
-// that a majority outvotes.
+// The command verify: reads all stored data at every member, compares it, and lets a majority
+// repair one member.
 #include <algorithm>
 #include <cstdint>
 #include <expected>
@@ -12,12 +12,12 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/base/input.h"
-#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/commands/command_table.h"
 #include "client/kvctl/commands/health/member_comparison.h"
+#include "client/kvctl/commands/health/outvoted_repair.h"
 #include "client/kvctl/commands/health/vote.h"
 #include "common/try.h"
 
@@ -39,7 +39,8 @@ struct Findings {
   Vote vote;
   Json damaged = Json::array();
   Json diverged = Json::array();
-  std::set<std::string> lagging;  // members that could not be compared
+  std::set<std::string> uncompared;  // keys that clients kept changing
+  std::set<std::string> lagging;     // members that could not be compared
 
   [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
   [[nodiscard]] bool is_valid() const { return is_intact() && lagging.empty(); }
@@ -48,7 +49,8 @@ struct Findings {
   }
 };
 
-void print_as_json(const Findings& findings) {
+// `repaired` describes a repair before these findings; null if there was none.
+void print_as_json(const Findings& findings, const Json& repaired) {
   Json outvoted = Json::array();
   for (const std::size_t member : findings.vote.outvoted) {
     outvoted.push_back(findings.members[member].name());
@@ -60,7 +62,8 @@ void print_as_json(const Findings& findings) {
   const Json all{{"sound", findings.is_valid()}, {"read", read},
                  {"damaged", findings.damaged},  {"diverged", findings.diverged},
                  {"lagging", findings.lagging},  {"unreachable", findings.unreachable},
-                 {"outvoted", outvoted}};
+                 {"outvoted", outvoted},         {"uncompared", findings.uncompared.size()},
+                 {"repaired", repaired}};
   print_line(all.dump());
 }
 
@@ -82,14 +85,19 @@ void print_as_text(const Findings& findings) {
   for (const std::string& name : findings.unreachable) {
     print_line(escaped(name + ": unreachable, and not checked"));
   }
+  if (!findings.uncompared.empty()) {
+    print_line(fmt::format("{} keys changed all the time, and were not compared",
+                           findings.uncompared.size()));
+  }
   for (const std::size_t member : findings.vote.outvoted) {
     print_line(escaped(members[member].name() + " is outvoted by a majority of the members"));
   }
   if (findings.is_valid()) {
-    print_line(members.size() == 1 ? "no corruption"
-               : findings.unreachable.empty()
-                   ? "no corruption, and all are equal"
-                   : "no corruption, and those that were read are equal");
+    print_line(
+        members.size() == 1            ? "no corruption"
+        : !findings.uncompared.empty() ? "no corruption, and the keys that were compared are equal"
+        : findings.unreachable.empty() ? "no corruption, and all are equal"
+                                       : "no corruption, and those that were read are equal");
   }
 }
 
@@ -115,10 +123,7 @@ Failure failure_of(const Findings& findings, Session& session) {
           findings.diverged.empty()
               ? "a node that detects corruption copies the state of another member automatically"
           : findings.is_repairable()
-              ? "back up the outvoted member, and check the values, because members that have "
-                "copied a "
-                "wrong state also vote; then run `kvctl -n NODE repair --from " +
-                    findings.members[findings.vote.source.value_or(0)].name() + "` there"
+              ? "`kvctl verify --repair` saves the state of one outvoted member, and replaces it"
               : "no intact member is in a majority for all these keys; choose the one with the "
                 "correct values, and run `kvctl -n NODE repair --from NAME` at each wrong one"};
 }
@@ -136,6 +141,7 @@ std::expected<void, CheckError> compare_all(Findings& findings) {
       if (!found.lagging.empty()) {
         findings.lagging.insert(found.lagging);
       }
+      findings.uncompared.insert(found.uncompared.begin(), found.uncompared.end());
       for (const std::string& key : found.diverged) {
         Json line = Json::parse(key);
         line["between"] = {members[one].name(), members[other].name()};
@@ -148,24 +154,8 @@ std::expected<void, CheckError> compare_all(Findings& findings) {
   return {};
 }
 
-Failure failure_at(Session& session, const Error& error) {
-  return describe(error, "verify", session.where(), session.greeted());
-}
-
-std::expected<StatusView, Failure> status_at(Session& session) {
-  const auto answer = session.client().call<std::string>({.code = CommandCode::status});
-  if (!answer) {
-    return std::unexpected(failure_at(session, answer.error()));
-  }
-  auto view = parse_status(*answer);
-  if (!view) {
-    return std::unexpected(malformed_reply("verify", view.error().message, session.where()));
-  }
-  return std::move(*view);
-}
-
 std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
-  const StatusView view = TRY(status_at(session));
+  const StatusView view = TRY(status_for_verify(session));
   Findings findings;
   findings.members = checks_of(session, view, rate);
   for (const MemberView& member : view.members) {
@@ -175,7 +165,9 @@ std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
   }
   const auto done = compare_all(findings);
   if (!done) {
-    return std::unexpected(failure_at(done.error().member->session(), done.error().error));
+    const Session& failed = done.error().member->session();
+    return std::unexpected(
+        describe(done.error().error, "verify", failed.where(), failed.greeted()));
   }
   for (const MemberCheck& member : findings.members) {
     for (Json problem : member.problems()) {
@@ -184,6 +176,27 @@ std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
     }
   }
   return findings;
+}
+
+// Returns the field `repaired` of the JSON output. Requires `is_repairable`.
+std::expected<Json, Failure> repair_one(const Findings& findings, const std::string& directory,
+                                        bool is_json) {
+  const MemberCheck& outvoted = findings.members[findings.vote.outvoted.front()];
+  const std::string& source = findings.members[findings.vote.source.value_or(0)].name();
+  if (!is_json) {
+    print_as_text(findings);
+  }
+  const std::string saved = TRY(save_outvoted(outvoted, directory));
+  if (!is_json) {
+    print_line(escaped(fmt::format("repairing {} from {}; its old state is in {}", outvoted.name(),
+                                   source, saved)));
+    (void)flush_output();
+  }
+  TRY(repair_outvoted(outvoted, source));
+  return Json{{"member", outvoted.name()},
+              {"from", source},
+              {"saved", saved},
+              {"diverged", findings.diverged}};
 }
 
 // For starling_last_verify_age_seconds. A report that fails, as at a node before 0.4.0, leaves the
@@ -209,13 +222,22 @@ int run_verify(Session& session, const Invocation& call) {
     }
     rate = *rate_option;
   }
-  const auto findings = examine(session, rate);
+  if (call.has("--save-to") && (!call.has("--repair") || call.option("--save-to").empty())) {
+    return fail(globals, usage_failure("verify: --save-to requires --repair and a directory",
+                                       "kvctl help verify"));
+  }
+  auto findings = examine(session, rate);
+  std::expected<Json, Failure> repaired;
+  if (findings && findings->is_repairable() && call.has("--repair")) {
+    repaired = repair_one(*findings, call.option("--save-to", "outvoted"), globals.json);
+    findings = repaired ? examine(session, rate) : std::unexpected(repaired.error());
+  }
   if (!findings) {
     return fail(globals, findings.error());
   }
   report_clean_run(*findings);
   if (globals.json) {
-    print_as_json(*findings);
+    print_as_json(*findings, *repaired);
     return findings->is_valid() ? exit_ok : exit_unhealthy;
   }
   print_as_text(*findings);

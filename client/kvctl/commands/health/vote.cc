@@ -16,7 +16,8 @@ Vote count_votes(const std::vector<ComparedPair>& pairs, std::size_t compared,
   for (const std::string& key : keys) {
     std::vector<std::size_t> votes(compared, 1);
     for (const auto& [one, other, found] : pairs) {
-      if (found.lagging.empty() && !found.diverged.contains(key)) {
+      if (found.lagging.empty() && !found.diverged.contains(key) &&
+          !found.uncompared.contains(key)) {
         ++votes[one];
         ++votes[other];
       }

@@ -23,7 +23,8 @@ struct Vote {
 };
 
 // `pairs` has each pair of the `compared` members once. A majority is more than half of
-// `all_members`, which also counts the unreachable ones. Members that lag agree with nobody.
+// `all_members`, which also counts the unreachable ones. Two members agree on a key only if they
+// were seen to have it equal.
 [[nodiscard]] Vote count_votes(const std::vector<ComparedPair>& pairs, std::size_t compared,
                                std::size_t all_members);
 
