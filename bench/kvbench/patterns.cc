@@ -24,8 +24,8 @@ std::vector<std::string> sustained_pattern_names() {
 
 struct PatternOptions {
   std::vector<std::string> patterns = sustained_pattern_names();
-  SustainedOptions sustained;
-  std::uint64_t keys = 250'000;
+  SustainedOptions sustained{.min_checkpoints = 3, .servers = {}, .other_kvd = {}};
+  std::uint64_t keys = 500'000;
   unsigned nodes = 1;
   unsigned rounds = 1;
 };
@@ -72,7 +72,14 @@ std::vector<ServerOptions> find_peers(const Context& context, const SustainedOpt
 
 std::vector<Figures> measure_pattern(const Context& context, const PatternOptions& options,
                                      const std::vector<ServerOptions>& programs,
-                                     const Workload& pattern) {
+                                     const std::string& name) {
+  // Each full list has ten elements.
+  const Workload pattern =
+      pattern_named(name, name == "LPUSH-full" ? (options.keys + 9) / 10 : options.keys);
+  SustainedOptions sustained = options.sustained;
+  if (name == "XRANGE" || name == "RANDOMKEY" || name == "PFADD") {
+    sustained.min_checkpoints = 0;  // these patterns change next to nothing
+  }
   std::vector<Figures> means(programs.size());
   for (std::size_t round = 0; round < options.rounds; ++round) {
     for (std::size_t turn = 0; turn < programs.size(); ++turn) {
@@ -82,7 +89,7 @@ std::vector<Figures> measure_pattern(const Context& context, const PatternOption
         fill(cluster.first(), pattern.preload_count, pattern.preload());
         cluster.converge();
       }
-      means[i].add(measure_sustained(cluster, options.sustained, pattern.commands(round + 1)),
+      means[i].add(measure_sustained(cluster, sustained, pattern.commands(round + 1)),
                    1.0 / options.rounds);
     }
   }
@@ -159,7 +166,7 @@ Report compare_patterns(const Context& context, const PatternOptions& options) {
   std::ranges::move(find_peers(context, options.sustained), std::back_inserter(programs));
   std::vector<PatternResult> results;
   for (const std::string& name : options.patterns) {
-    const auto all = measure_pattern(context, options, programs, pattern_named(name, options.keys));
+    const auto all = measure_pattern(context, options, programs, name);
     results.push_back(
         {name, {all.begin(), all.begin() + builds}, {all.begin() + builds, all.end()}});
     print_progress(
@@ -188,6 +195,10 @@ Subcommand add_patterns(CLI::App& app) {
       ->delimiter(',')
       ->check(CLI::IsMember(sustained_pattern_names()));
   add_sustained_options(patterns, options->sustained);
+  patterns
+      ->add_option("--checkpoints", options->sustained.min_checkpoints,
+                   "Extend a run until the server has written so many checkpoints or log rewrites")
+      ->capture_default_str();
   patterns->add_option("-k,--keys", options->keys, "Different keys, or members of one key")
       ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 32))
       ->capture_default_str();

@@ -13,6 +13,9 @@
 namespace starling::bench {
 namespace {
 
+// A run that waits for checkpoints ends after this multiple of its time.
+constexpr double max_extension = 8;
+
 double sum_over_nodes(const Cluster& cluster, const auto& figure) {
   double sum = 0;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
@@ -50,15 +53,16 @@ void add_sustained_options(CLI::App* app, SustainedOptions& options) {
 }
 
 void Figures::add(const Figures& run, double weight) {
-  for (const auto mean : {&Figures::per_second, &Figures::cpu_us_per_op, &Figures::p99_us,
-                          &Figures::resident_bytes, &Figures::checkpoints}) {
+  for (const auto mean : {&Figures::seconds, &Figures::per_second, &Figures::cpu_us_per_op,
+                          &Figures::p99_us, &Figures::resident_bytes, &Figures::checkpoints}) {
     this->*mean += run.*mean * weight;
   }
   peak_resident_bytes = std::max(peak_resident_bytes, run.peak_resident_bytes);
 }
 
 Json Figures::json() const {
-  return {{"per_second", per_second},
+  return {{"seconds", seconds},
+          {"per_second", per_second},
           {"cpu_us_per_op", cpu_us_per_op},
           {"p99_us", p99_us},
           {"resident_bytes", resident_bytes},
@@ -79,19 +83,32 @@ Figures measure_sustained(Cluster& cluster, const SustainedOptions& options,
   }
   const double checkpoints_before = checkpoints_of_first_node(cluster);
   const double cpu_us_before = sum_over_nodes(cluster, &Server::cpu_us);
-  auto run = std::async(std::launch::async, send, options.load);
+  const auto checkpoints = [&] { return checkpoints_of_first_node(cluster) - checkpoints_before; };
+  auto run = std::async(std::launch::async, [&] {
+    RespLoadReport total = send(options.load);
+    while (options.load.requests == 0 && checkpoints() < options.min_checkpoints &&
+           total.seconds < max_extension * options.load.seconds) {
+      const RespLoadReport more =
+          send({.pipeline = options.load.pipeline, .seconds = options.load.seconds / 4});
+      total.replies += more.replies;
+      total.seconds += more.seconds;
+      total.latency_us.merge(more.latency_us);
+    }
+    return total;
+  });
   std::vector<double> resident;
   do {
     resident.push_back(sum_over_nodes(cluster, &Server::resident_bytes));
   } while (run.wait_for(std::chrono::milliseconds(250)) != std::future_status::ready);
   const RespLoadReport sent = run.get();
   const double cpu_us = sum_over_nodes(cluster, &Server::cpu_us) - cpu_us_before;
-  return {.per_second = sent.per_second(),
+  return {.seconds = sent.seconds,
+          .per_second = sent.per_second(),
           .cpu_us_per_op = cpu_us / static_cast<double>(sent.replies),
           .p99_us = static_cast<double>(sent.latency_us.quantile(0.99)),
           .resident_bytes = mean_of(resident),
           .peak_resident_bytes = std::ranges::max(resident),
-          .checkpoints = checkpoints_of_first_node(cluster) - checkpoints_before};
+          .checkpoints = checkpoints()};
 }
 
 std::vector<ServerOptions> kvd_builds(const Context& context, const SustainedOptions& options) {
@@ -147,13 +164,14 @@ ServerOptions with_product_name(const Context& context, ServerOptions options) {
 
 Table figures_table(const std::string& label) {
   return {.title = "Each server",
-          .columns = {label, "per second", "CPU µs/op", "p99 ms", "mean RSS MB", "peak RSS MB",
-                      "checkpoints or rewrites"},
+          .columns = {label, "seconds", "per second", "CPU µs/op", "p99 ms", "mean RSS MB",
+                      "peak RSS MB", "checkpoints or rewrites"},
           .rows = {}};
 }
 
 std::vector<std::string> figures_row(const std::string& label, const Figures& figures) {
   return {label,
+          fmt::format("{:.0f}", figures.seconds),
           fmt::format("{:.0f}", figures.per_second),
           fmt::format("{:.2f}", figures.cpu_us_per_op),
           fmt::format("{:.1f}", figures.p99_us / 1e3),

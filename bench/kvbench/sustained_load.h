@@ -14,6 +14,8 @@ namespace starling::bench {
 struct SustainedOptions {
   RespLoad load{.pipeline = 16, .seconds = 8};
   double warm_up_seconds = 2;
+  // A timed run goes on until the server has written this many checkpoints or log rewrites.
+  unsigned min_checkpoints = 0;
   std::string servers;    // the directory of further servers; empty: ../servers
   std::string other_kvd;  // a second build to measure; empty: none
 };
@@ -21,6 +23,7 @@ void add_sustained_options(CLI::App* app, SustainedOptions& options);
 
 // CPU time and memory are sums over all nodes.
 struct Figures {
+  double seconds = 0;
   double per_second = 0;
   double cpu_us_per_op = 0;
   double p99_us = 0;

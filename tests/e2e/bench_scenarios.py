@@ -97,14 +97,15 @@ def scenario_bench_compares_patterns(lab):
 
 
 def scenario_bench_sustains_patterns_on_clusters(lab):
-    """kvbench patterns --nodes 3 runs for a time, without pipelines, and compares a second build, too"""
+    """kvbench patterns --nodes 3 waits for checkpoints, runs without pipelines, and compares a second build, too"""
     need_program("redis-server", "redis-server")
     (lab.path / "no-servers").mkdir()
-    result = results(lab, "patterns", "--only", "SET-GET", "-k", "100", "--nodes", "3", "-P", "1", "-s", "0.3", "--warm-up", "0.1",
+    result = results(lab, "patterns", "--only", "SET-GET", "-k", "100", "--nodes", "3", "-P", "1", "-s", "0.1", "--warm-up", "0.1",
                      "--other-kvd", BIN / "kvd", "--servers", lab.path / "no-servers")
     servers = result["patterns"][0]["servers"]
     check_equal(list(servers), ["kvd", "other kvd", result["reference"]], "the servers")
     for figures in servers.values():
+        check(figures["seconds"] >= 0.8, f"a run without a checkpoint is extended: {figures}")
         check(figures["peak_resident_bytes"] >= figures["resident_bytes"] > 3 * 2**20, f"the memory of three nodes in {figures}")
     expected = servers["other kvd"]["per_second"] / servers[result["reference"]]["per_second"]
     check(math.isclose(result["worst"]["other_kvd_ratio_to_best"]["throughput"], expected), f"the ratio of the second build in {result}")
