@@ -51,8 +51,9 @@ ConflictQuery conflict_query(const wire::Command& command) {
   return query;
 }
 
-wire::Result forget_members(Replicator& replicator, const wire::Command& command) {
-  if (auto forgotten = replicator.removal().forget(command.args, command.number == 1); !forgotten) {
+wire::Result forget_members(Replicator& replicator, const wire::Command& command, Now now) {
+  if (auto forgotten = replicator.removal().forget(command.args, command.number == 1, now);
+      !forgotten) {
     return wire::Error{wire::ErrorCode::bad_request, std::move(forgotten.error().message)};
   }
   return wire::Ok{};
@@ -207,7 +208,7 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
     case CommandCode::raise_format:
       return upgrade_disk_format(*group_, replicator_);
     case CommandCode::forget:
-      return forget_members(replicator_, command);
+      return forget_members(replicator_, command, now);
     case CommandCode::begin_restore:
       return prepare_restore(replicator_, group_->applied(), command, now);
     case CommandCode::salvage:

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import datetime
 import json
 import pathlib
 import signal
@@ -81,6 +82,8 @@ def scenario_removal_is_announced(lab):
     for node in a, b:
         await_report(node.log, f"the log of {node.name}", "it is removed permanently")
         await_report(reports_of(node)["status"], f"status at {node.name}", "c was removed at", ["will be removed"])
+    removed_at = datetime.datetime.fromisoformat(a.status()["removed"][0]["at"])
+    check(removed_at > datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=72), f"the time of the removal is {removed_at}")
     a.restart()
     check_contains(a.ok("status", "--no-digest"), "c was removed at", "status after a restart")
     c.launch()

@@ -197,7 +197,7 @@ wire::Result Administration::accept_loss(Voters voters, Now now) {
   settings.voters = std::move(voters);
   wire::Result result = begin_origin(std::move(settings), now);
   if (std::holds_alternative<wire::Ok>(result)) {
-    if (auto removed = replicator_.removal().forget(forgotten, /*force=*/true); !removed) {
+    if (auto removed = replicator_.removal().forget(forgotten, /*force=*/true, now); !removed) {
       return not_yet_possible(std::move(removed.error().message));
     }
   }

@@ -21,7 +21,7 @@ MemberRemoval::MemberRemoval(const Group& group, const OwnStatus& own, LinkTable
       connections_(connections),
       sealer_(sealer) {}
 
-Expected<void> MemberRemoval::forget(const std::vector<std::string>& names, bool force) {
+Expected<void> MemberRemoval::forget(const std::vector<std::string>& names, bool force, Now now) {
   std::vector<wire::Member> away;
   for (const std::string& name : names) {
     const auto meant = TRY(unreachable_named(name));
@@ -46,7 +46,7 @@ Expected<void> MemberRemoval::forget(const std::vector<std::string>& names, bool
     }
   }
   for (const wire::Member& member : away) {
-    membership_.mark_left(member, "forgotten");
+    membership_.mark_left(member, "forgotten", now);
   }
   outbox_.check_now();
   return {};
@@ -85,7 +85,7 @@ void MemberRemoval::forget_long_away(Now now) {
   for (const std::uint64_t node : removable()) {
     if (connections_.exceeds_away_limit(node, now) && is_unreachable_for_all(node, now)) {
       membership_.mark_left(*members_.find(node),
-                            "unreachable for longer than --away-limit, and forgotten");
+                            "unreachable for longer than --away-limit, and forgotten", now);
     }
   }
 }

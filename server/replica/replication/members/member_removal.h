@@ -31,7 +31,7 @@ class MemberRemoval {
   // health no longer reports them. A forgotten node that returns is refused.
   // A node that does not reach a majority of the members needs `force`. After an error, which is a
   // text for people, no member is forgotten.
-  [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names, bool force);
+  [[nodiscard]] Expected<void> forget(const std::vector<std::string>& names, bool force, Now now);
   void forget_long_away(Now now);
   // As in PeerView. Other members may have heard the node later, and then delay its removal.
   [[nodiscard]] std::optional<std::uint64_t> removal_in_ms(std::uint64_t node, Now now) const;

@@ -76,9 +76,9 @@ void Membership::learn(const std::vector<wire::Member>& facts) {
   }
 }
 
-void Membership::mark_left(wire::Member member, const std::string& why) {
+void Membership::mark_left(wire::Member member, const std::string& why, Now now) {
   member.state = wire::MemberState::left;
-  member.revision = std::max(member.revision + 1, group_.clock().last());
+  member.revision = std::max(member.revision + 1, hlc_at(now.unix_ms));
   members_changed_ = members_.merge(member) || members_changed_;
   report_removal(member, why);
 }
@@ -94,7 +94,7 @@ void Membership::drop_departed() {
   for (const std::uint64_t node : group_.shard().departed()) {
     if (const wire::Member* member = members_.find(node);
         member != nullptr && member->state == wire::MemberState::active) {
-      mutant("other_half_forgotten") ? mark_left(*member, "forgotten") : members_.erase(node);
+      mutant("other_half_forgotten") ? mark_left(*member, "forgotten", {}) : members_.erase(node);
       members_changed_ = true;
     }
   }

@@ -28,8 +28,8 @@ class Membership {
 
   // Merges the member list of a peer.
   void learn(const std::vector<wire::Member>& facts);
-  // Marks a member as forgotten, and logs "member a is `why`".
-  void mark_left(wire::Member member, const std::string& why);
+  // Marks a member as forgotten, and logs "member a is `why`". Its revision becomes the time.
+  void mark_left(wire::Member member, const std::string& why, Now now);
   // Removes the members of the other half of a split.
   void drop_departed();
   [[nodiscard]] bool has_member_among(const NodeIds& nodes) const;
