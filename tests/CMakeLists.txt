@@ -160,6 +160,7 @@ starling_test(test_replica LABEL unit OPTIMIZED
     server/replica/transaction_test.cc
     server/replica/two_writers_test.cc
     server/replica/waiting_requests_test.cc
+    server/replica/write_barrier_test.cc
   DEPS starling_replica starling_memory_store)
 
 starling_test(test_resp LABEL unit

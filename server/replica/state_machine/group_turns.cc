@@ -69,7 +69,8 @@ class Group::RunInTurns final : public LongRun {
   }
 
  private:
-  // The mark keeps a point-in-time recovery from ending between two parts.
+  // Marks each part with the start of its command. So `kvctl log` gives all parts one ID, and a
+  // point-in-time recovery knows when it ends between two of them.
   std::expected<void, wire::Error> write_marked(Transaction& transaction) {
     const std::uint64_t next = group_.stream_of(group_.self()).n + 1;
     first_op_ = first_op_ == 0 ? next : first_op_;
