@@ -187,7 +187,7 @@ void SnapshotPages::answer(const Page& page, SnapshotJobDone done, Now now) {
                           page.end,
                           page.slots};
     cursor = pinned + cursor;
-  } else if (page.kind == SnapshotJobKind::verify && !page.bucket &&
+  } else if (page.kind == SnapshotJobKind::verify && !page.bucket && !awaits_repair_() &&
              store_.known_damage().all().reads == page.damaged_reads) {
     store_.known_damage().clear();  // all rows were read, and none was corrupt
   }

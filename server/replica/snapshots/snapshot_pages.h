@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,9 +26,14 @@ namespace starling::replica {
 // Runs on: main thread.
 class SnapshotPages {
  public:
+  // While `awaits_repair`, a verification without findings does not make the node ready again.
   SnapshotPages(const Store& store, const Group& group, SnapshotQueue& jobs,
-                PendingEffects& pending)
-      : store_(store), group_(group), jobs_(jobs), pending_(pending) {}
+                PendingEffects& pending, std::function<bool()> awaits_repair)
+      : store_(store),
+        group_(group),
+        jobs_(jobs),
+        pending_(pending),
+        awaits_repair_(std::move(awaits_repair)) {}
 
   // Reads the page that the command asks for, and answers it.
   void read(const ClientRequest& request, const wire::Command& command, Now now);
@@ -63,6 +69,7 @@ class SnapshotPages {
   const Group& group_;
   SnapshotQueue& jobs_;
   PendingEffects& pending_;
+  std::function<bool()> awaits_repair_;
   std::map<std::uint64_t, PinnedSnapshot> pinned_;
   std::uint64_t last_pin_ = 0;
   std::uint64_t next_sweep_us_ = 0;

@@ -313,6 +313,10 @@ bool StateTransfer::repair(std::uint64_t source) {
   return true;
 }
 
+bool StateTransfer::awaits_repair() const {
+  return repair_source_ != 0 && !replicator_.members().has_left(repair_source_);
+}
+
 void StateTransfer::announce_repair(Now now) {
   if (owes_announcement_ && !group_.full() &&
       group_.locks().allows(internal_db, scripts_key, KeyLocks::Use::write)) {

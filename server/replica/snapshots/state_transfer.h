@@ -71,6 +71,8 @@ class StateTransfer {
   // Has our state replaced by that of this member, also after a restart; 0: of any. False, without
   // an effect, if no such member is connected and ready.
   [[nodiscard]] bool repair(std::uint64_t source);
+  // True until the state of a named member has come, or that member is forgotten.
+  [[nodiscard]] bool awaits_repair() const;
   // After a replacement, writes the entry that expires the cursors of the feed (R13.2). Call it
   // before the record of the tick is taken.
   void announce_repair(Now now);

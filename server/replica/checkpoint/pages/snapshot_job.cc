@@ -88,7 +88,8 @@ StoreResult<void> rows_page(const SnapshotJob::Params& params, const Store& stor
 // The cursor is the number of the next bucket.
 StoreResult<void> verify_page(const SnapshotJob::Params& params, const OriginTable& origins,
                               DamageNotes& damage, SnapshotJobDone& done) {
-  StateCheck check(*done.snapshot, origins, damage);
+  done.keys = params.keys;
+  StateCheck check(*done.snapshot, origins, damage, done.keys);
   const std::uint16_t from =
       params.cursor.empty() ? 0 : ByteReader(params.cursor).be<std::uint16_t>();
   TRY(check.run({.first = params.bucket.value_or(from),

@@ -65,6 +65,8 @@ StoreResult<void> StateCheck::run(const Part& part) {
   }
   if (const auto read = own->status(); !read) {
     report_problem({}, read.error().message);
+  } else if (const auto counted = keys_.compare(snapshot_); !counted) {
+    report_problem({}, counted.error().message);
   }
   return {};
 }
@@ -156,6 +158,7 @@ void StateCheck::check_row(const RowIterator& row) {
     report_problem(key, "a stored cell does not decode: " + decoded.error().message);
     return;
   }
+  keys_.see(*cell, *decoded);
   const Digest digest = digest_of(*cell, *decoded);
   object_->digest += digest;
   cells_ += digest == Digest() ? 0 : 1;

@@ -11,6 +11,7 @@
 
 #include "crdt/cell.h"
 #include "crdt/digest.h"
+#include "server/replica/checkpoint/key_tally.h"
 #include "server/replica/memtable/cells/counts.h"
 #include "storage/store.h"
 
@@ -18,7 +19,7 @@ namespace starling::replica {
 
 // Checks some buckets of a snapshot (crdt/cell_key.h) and reports lines of JSON
 // (docs/internals/client-protocol.md): the digest of each bucket, and each problem. A problem is a
-// row that cannot be read, a row that does not decode, or an object whose items differ from their
+// row that cannot be read, a row that does not decode, or items or keys that differ from their
 // stored count. The check continues behind unreadable rows. It also notes every problem as damage
 // of the store. Example:
 //   {"db":0,"key":"fruit","problem":"it has other items than were counted: rows are missing"}
@@ -37,9 +38,11 @@ class StateCheck {
   // True if the bytes are ascending key hashes of this bucket.
   [[nodiscard]] static bool are_key_hashes_of(std::uint16_t bucket, std::string_view bytes);
 
-  // `damage`: the notes of the store to which the snapshot belongs.
-  StateCheck(const Snapshot& snapshot, const OriginTable& origins, DamageNotes& damage)
-      : snapshot_(snapshot), origins_(origins), damage_(damage) {}
+  // `damage`: the notes of the store to which the snapshot belongs. `keys`: those of the earlier
+  // parts.
+  StateCheck(const Snapshot& snapshot, const OriginTable& origins, DamageNotes& damage,
+             KeyTally& keys)
+      : snapshot_(snapshot), origins_(origins), damage_(damage), keys_(keys) {}
 
   [[nodiscard]] StoreResult<void> run(const Part& part);
 
@@ -73,6 +76,7 @@ class StateCheck {
   const Snapshot& snapshot_;
   const OriginTable& origins_;
   DamageNotes& damage_;
+  KeyTally& keys_;
   bool counted_ = false;  // the stored counts are of our version, so they can be compared
   bool lists_objects_ = false;
   std::optional<Object> object_;  // the object whose rows are being read
