@@ -47,9 +47,17 @@ TEST_CASE("a member that lags has no vote") {
 
 TEST_CASE("two members do not agree on a key that could not be compared between them") {
   const Vote vote =
-      count_votes({{0, 1, {"", {"k"}}}, {0, 2, {"", {"k"}}}, {1, 2, {"", {}, {"k"}}}}, 3, 3);
+      count_votes({{0, 1, {"", {"k"}}}, {0, 2, {"", {"k"}}}, {1, 2, {"", {}, {{"k", {}}}}}}, 3, 3);
   CHECK(vote.outvoted.empty());
   CHECK_FALSE(vote.source);
+}
+
+TEST_CASE("a member with a key that could not be compared is no source") {
+  const MemberComparison both{"", {"quiet"}, {{"hot", {}}}};
+  const Vote vote =
+      count_votes({{0, 1, both}, {0, 2, {"", {}, {{"hot", {}}}}}, {1, 2, {"", {"quiet"}}}}, 3, 3);
+  CHECK(vote.outvoted == std::vector<std::size_t>{1});
+  CHECK(vote.source == 2);
 }
 
 }  // namespace

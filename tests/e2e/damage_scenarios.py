@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import contextlib
+import itertools
 import json
 import random
 import re
@@ -9,7 +10,7 @@ import shlex
 import subprocess
 import threading
 
-from harness import BIN, ROOT, check, check_contains, check_equal, eventually, need_program
+from harness import BIN, ROOT, check, check_contains, check_equal, count_up, eventually, freeze, need_program
 from power_cuts import Resp
 from relay import balancer
 from resp_client import Connection
@@ -258,3 +259,64 @@ def scenario_majority_outvotes(lab):
     check(all(node.metrics()[age] < 600 for node in nodes), "each member keeps the time of the clean run")
     a.fails(6, *weekly)
     check_equal([node.ok("get", "quiet")[4:9] for node in nodes], ["right", "other", "third"], "the values without a majority")
+
+
+@contextlib.contextmanager
+def hot_field(node):
+    """A client changes one field of the hash `account` all the time."""
+    def write():
+        with Resp(node) as client:
+            for number in itertools.takewhile(lambda _: not stop.wait(0.002), itertools.count()):
+                client.ask_all([(b"HSET", b"account", b"seen", b"%d" % number)])
+
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            stop.set()
+        writer.result()
+
+
+def scenario_no_repair_copies_a_wrong_hot_key(lab):
+    """no repair takes its state from a member that is wrong in a key which clients change all the time"""
+    a, b, c = nodes = lab.cluster("a", "b", "c")
+    a.ok("set", "quiet", "the right text")
+    a.ok("redis", "HSET", "account", "owner", "balance=100")
+    a.wait_converged()
+    plant(nodes, a, b"balance=100", b"balance=900")
+    plant(nodes, b, b"the right text", b"the wrong text")
+    with hot_field(c):
+        check_contains(c.fails(7, "repair"), "no majority", "kvctl repair at the only right member")
+        eventually(lambda: a.kvctl("verify", "--repair", "--save-to", lab.path / "outvoted") and "right" in b.kvctl("get", "quiet").stdout,
+                   "b is repaired")
+    check_equal([node.ok("redis", "HGET", "account", "owner") for node in (b, c)], ["balance=100"] * 2, "the hot key")
+
+
+def scenario_verify_keeps_findings(lab):
+    """verify finds a key that is missing as a whole, and does not cancel a repair that waits for its source"""
+    a, b, c = lab.cluster("a", "b", "c")
+    a.ok("set", "victim", "precious")
+    a.wait_converged()
+    freeze(b.process)
+    a.ok("repair", "--from", "b")
+    b.kill()
+    a.stop()
+    a.launch()
+    eventually(lambda: a.is_live() and count_up(a) == 2, "a is back")
+    c.ok("verify")
+    check(not a.is_ready(), "a still waits for b")
+
+    need_program("ldb", "rocksdb-tools")
+    sole = lab.node("sole")
+    sole.ok("set", "victim", "precious")
+    sole.ok("verify")
+    sole.stop()
+    ldb = ["ldb", f"--db={sole.data / 'state'}", "--hex", "--try_load_options=false"]
+    rows = subprocess.check_output([*ldb, "scan"], text=True).splitlines()
+    subprocess.check_output([*ldb, "delete", next(row.split()[0] for row in rows if b"victim".hex().upper() in row.split()[0])])
+    sole.launch()
+    eventually(sole.is_live, "the node runs")
+    check_contains(sole.kvctl("verify").stdout, "0 keys of database 0 where 1 were counted", "the report")
+    check(not sole.is_ready(), "the node stays unready")

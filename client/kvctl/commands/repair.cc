@@ -34,6 +34,7 @@ std::unexpected<Failure> no_majority(const Session& session, std::string cause) 
 // Digests cannot be compared while clients write. This reads all data, as `verify` does.
 RepairSource source_by_keys(Session& session, const StatusView& view) {
   std::vector<MemberCheck> members = checks_of(session, view, usual_verify_rate);
+  const std::string addressed = members.empty() ? "" : members.front().name();
   const auto failed = [&](const CheckError& error) {
     return no_majority(session,
                        error.member->name() + " could not be compared: " + error.error.message);
@@ -42,28 +43,32 @@ RepairSource source_by_keys(Session& session, const StatusView& view) {
     return failed(read.error());
   }
   std::erase_if(members, [](const MemberCheck& member) { return !member.problems().empty(); });
-  for (MemberCheck& source : members) {
-    std::size_t equal = 1;
-    bool is_ambiguous = false;
-    const bool is_addressed = source.session().globals().nodes == session.globals().nodes;
-    for (auto other = members.begin(); other != members.end() && !is_addressed; ++other) {
-      if (&*other != &source) {
-        const auto found = compare_members(source, *other);
-        if (!found) {
-          return failed(found.error());
-        }
-        equal += found->lagging.empty() && found->diverged.empty() ? 1 : 0;
-        is_ambiguous |= !view.has_join && !found->diverged.empty() &&
-                        other->session().globals().nodes != session.globals().nodes;
+  std::vector<ComparedPair> pairs;
+  for (std::size_t one = 0; one < members.size(); ++one) {
+    for (std::size_t other = one + 1; other < members.size(); ++other) {
+      auto found = compare_members(members[one], members[other]);
+      if (!found) {
+        return failed(found.error());
       }
+      pairs.push_back({one, other, std::move(*found)});
     }
-    if (is_ambiguous) {
+  }
+  if (const auto compared = compare_during_pause(members, pairs); !compared) {
+    return failed(compared.error());
+  }
+  std::vector<std::size_t> equals(members.size(), 1);
+  for (const auto& [one, other, found] : pairs) {
+    equals[one] += found.is_equal() ? 1 : 0;
+    equals[other] += found.is_equal() ? 1 : 0;
+    if (!view.has_join && members[one].name() != addressed && !found.diverged.empty()) {
       return no_majority(
           session,
           "the other members differ, and a node before 0.4.0 copies any of them; upgrade it first");
     }
-    if (!is_addressed && 2 * equal > members.size()) {
-      return source.name();
+  }
+  for (std::size_t member = 0; member < members.size(); ++member) {
+    if (members[member].name() != addressed && 2 * equals[member] > members.size()) {
+      return members[member].name();
     }
   }
   return no_majority(session, "the members differ, are corrupt, or are catching up");

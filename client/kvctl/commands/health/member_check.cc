@@ -94,6 +94,11 @@ Result<void> MemberCheck::read_all(const std::function<void(std::uint64_t)>& cou
   return {};
 }
 
+Result<void> MemberCheck::take_snapshot() {
+  cursor_ = TRY(read_page({""}, 1)).cursor;
+  return {};
+}
+
 Result<std::vector<std::string>> MemberCheck::keys_in(unsigned bucket,
                                                       const std::set<std::uint64_t>& hashes) {
   if (hashes.empty()) {
@@ -102,8 +107,7 @@ Result<std::vector<std::string>> MemberCheck::keys_in(unsigned bucket,
   }
   const bool had_snapshot = !cursor_.empty();
   if (!had_snapshot) {
-    const auto first = TRY(read_page({""}, 1));
-    cursor_ = first.cursor;
+    TRY(take_snapshot());
   }
   std::string hash_bytes;
   for (const std::uint64_t hash : hashes) {

@@ -44,6 +44,7 @@ class MemberCheck {
   // each new one costs the node a checkpoint.
   [[nodiscard]] Result<std::vector<std::string>> keys_in(unsigned bucket,
                                                          const std::set<std::uint64_t>& hashes);
+  [[nodiscard]] Result<void> take_snapshot();
   void release_snapshot() { cursor_.clear(); }
   // Waits until this member has the writes that `source` has now. Returns false if that takes more
   // than a few seconds.
@@ -53,6 +54,9 @@ class MemberCheck {
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] Session& session() const { return *session_; }
+  [[nodiscard]] std::uint64_t mib_per_second() const {
+    return static_cast<std::uint64_t>(bytes_per_second_) >> 20U;
+  }
   // The digests of the buckets that are not empty.
   [[nodiscard]] const std::map<unsigned, std::string>& buckets() const { return buckets_; }
   [[nodiscard]] std::uint64_t cells() const { return cells_; }

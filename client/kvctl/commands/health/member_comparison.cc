@@ -6,6 +6,7 @@
 #include <iterator>
 #include <ranges>
 
+#include "client/kvctl/base/node_redis.h"
 #include "client/kvctl/base/terminal.h"
 #include "common/try.h"
 
@@ -86,6 +87,43 @@ std::map<unsigned, KeyDifferences> different_buckets(const MemberCheck& one,
   return buckets;
 }
 
+// The pause ends by its timeout. CLIENT UNPAUSE would also end one that an operator has begun.
+bool pause_writes(const std::vector<MemberCheck>& members) {
+  return std::ranges::all_of(members, [](const MemberCheck& member) {
+    auto redis = open_node_redis(member.session());
+    const auto reply =
+        redis ? redis->call({"CLIENT", "PAUSE", "3000", "WRITE"}) : migration::RedisReply();
+    const bool is_paused = reply && reply->text == "OK";
+    if (!is_paused) {
+      print_note(member.session().globals(), "verify",
+                 "cannot pause the writes of " + member.name() +
+                     ", which needs its Redis port and the permission +client|pause");
+    }
+    return is_paused;
+  });
+}
+
+// While no client writes, the snapshots have the same writes.
+std::expected<void, CheckError> take_equal_snapshots(std::vector<MemberCheck>& members) {
+  for (const MemberCheck& source : members) {
+    TRY(members.front().catches_up_with(source));
+  }
+  for (const MemberCheck& member : members) {
+    TRY(member.catches_up_with(members.front()));
+  }
+  std::vector<std::future<Result<void>>> snapshots;
+  snapshots.reserve(members.size());
+  for (MemberCheck& member : members) {
+    snapshots.push_back(std::async([&] { return member.take_snapshot(); }));
+  }
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    if (const auto taken = snapshots[i].get(); !taken) {
+      return std::unexpected(CheckError{&members[i], taken.error()});
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 // Writes that are on their way make many keys differ. So each round first lets both members catch
@@ -116,12 +154,39 @@ std::expected<MemberComparison, CheckError> compare_members(MemberCheck& one, Me
     std::erase_if(suspects, [](const auto& bucket) { return bucket.second.empty(); });
   }
   MemberComparison comparison;
-  for (const KeyDifferences& keys : std::views::values(suspects)) {
+  for (const auto& [bucket, keys] : suspects) {
     for (const auto& [name, key] : keys) {
-      (key.has_changed ? comparison.uncompared : comparison.diverged).insert(name);
+      if (key.has_changed) {
+        comparison.uncompared[name] = {bucket, key.hash};
+      } else {
+        comparison.diverged.insert(name);
+      }
     }
   }
   return comparison;
+}
+
+std::expected<void, CheckError> compare_during_pause(std::vector<MemberCheck>& members,
+                                                     std::vector<ComparedPair>& pairs) {
+  if (std::ranges::all_of(pairs,
+                          [](const ComparedPair& pair) { return pair.found.uncompared.empty(); }) ||
+      !pause_writes(members)) {
+    return {};
+  }
+  TRY(take_equal_snapshots(members));
+  for (auto& [one, other, found] : pairs) {
+    std::map<unsigned, std::set<std::uint64_t>> hashes;
+    for (const KeyPlace& place : std::views::values(found.uncompared)) {
+      hashes[place.bucket].insert(place.hash);
+    }
+    KeyDifferences different;
+    for (const auto& [bucket, in_bucket] : hashes) {
+      different.merge(TRY(different_keys(members[one], members[other], bucket, in_bucket)));
+    }
+    std::erase_if(found.uncompared,
+                  [&](const auto& key) { return !different.contains(key.first); });
+  }
+  return {};
 }
 
 }  // namespace starling::cli

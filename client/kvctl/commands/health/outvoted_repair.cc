@@ -19,8 +19,11 @@ std::unexpected<Failure> not_repaired(const MemberCheck& member, Failure failure
 
 std::expected<std::string, Failure> save_outvoted(const MemberCheck& member,
                                                   const std::string& directory) {
-  const backup::BackupOrder order{
-      .target = directory, .to_directory = true, .is_full = true, .is_announced = false};
+  const backup::BackupOrder order{.target = directory,
+                                  .to_directory = true,
+                                  .is_full = true,
+                                  .mib_per_second = member.mib_per_second(),
+                                  .is_announced = false};
   auto node = backup::choose_node(member.session(), order);
   if (!node) {
     return not_repaired(member, node.error());

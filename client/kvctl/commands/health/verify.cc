@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <expected>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -33,14 +34,20 @@ std::string field_text(const Json& line, const char* name) {
                               : found->dump();
 }
 
+// Names the database, unless it is the first. Users and scripts are keys of database 255.
+std::string key_of_line(const Json& line) {
+  const unsigned db = line.value("db", 0U);
+  return field_text(line, "key") + (db == 0 ? "" : fmt::format(" (db {})", db));
+}
+
 struct Findings {
   std::vector<MemberCheck> members;  // that were read
   std::vector<std::string> unreachable;
   Vote vote;
   Json damaged = Json::array();
   Json diverged = Json::array();
-  std::set<std::string> uncompared;  // keys that clients kept changing
-  std::set<std::string> lagging;     // members that could not be compared
+  std::map<std::string, KeyPlace> uncompared;  // keys that clients kept changing
+  std::set<std::string> lagging;               // members that could not be compared
 
   [[nodiscard]] bool is_intact() const { return damaged.empty() && diverged.empty(); }
   [[nodiscard]] bool is_valid() const { return is_intact() && lagging.empty(); }
@@ -71,13 +78,13 @@ void print_as_text(const Findings& findings) {
   const std::vector<MemberCheck>& members = findings.members;
   for (const Json& line : findings.damaged) {
     print_line(escaped(fmt::format("{}: {}{}", field_text(line, "member"),
-                                   line.contains("key") ? field_text(line, "key") + ": " : "",
+                                   line.contains("key") ? key_of_line(line) + ": " : "",
                                    field_text(line, "problem"))));
   }
   for (const Json& line : findings.diverged) {
     print_line(
         escaped(fmt::format("{} and {}: {} is different", line["between"][0].get<std::string>(),
-                            line["between"][1].get<std::string>(), field_text(line, "key"))));
+                            line["between"][1].get<std::string>(), key_of_line(line))));
   }
   for (const MemberCheck& member : members) {
     print_line(escaped(fmt::format("{}: {} cells read", member.name(), member.cells())));
@@ -124,13 +131,16 @@ Failure failure_of(const Findings& findings, Session& session) {
               ? "a node that detects corruption copies the state of another member automatically"
           : findings.is_repairable()
               ? "`kvctl verify --repair` saves the state of one outvoted member, and replaces it"
+          : !findings.vote.outvoted.empty() && !findings.uncompared.empty()
+              ? "`kvctl verify --repair` pauses the writes to compare the other keys, and repairs "
+                "only if a member is in a majority for all"
               : "no intact member is in a majority for all these keys; choose the one with the "
                 "correct values, and run `kvctl -n NODE repair --from NAME` at each wrong one"};
 }
 
 // Reads all members. Compares the first with all others, and these with each other only if any key
 // differs.
-std::expected<void, CheckError> compare_all(Findings& findings) {
+std::expected<void, CheckError> compare_all(Findings& findings, bool will_repair) {
   std::vector<MemberCheck>& members = findings.members;
   TRY(read_members(members));
   std::vector<ComparedPair> pairs;
@@ -141,7 +151,6 @@ std::expected<void, CheckError> compare_all(Findings& findings) {
       if (!found.lagging.empty()) {
         findings.lagging.insert(found.lagging);
       }
-      findings.uncompared.insert(found.uncompared.begin(), found.uncompared.end());
       for (const std::string& key : found.diverged) {
         Json line = Json::parse(key);
         line["between"] = {members[one].name(), members[other].name()};
@@ -150,11 +159,17 @@ std::expected<void, CheckError> compare_all(Findings& findings) {
       pairs.push_back({one, other, std::move(found)});
     }
   }
+  if (will_repair && !findings.diverged.empty()) {
+    TRY(compare_during_pause(members, pairs));
+  }
+  for (const ComparedPair& pair : pairs) {
+    findings.uncompared.insert(pair.found.uncompared.begin(), pair.found.uncompared.end());
+  }
   findings.vote = count_votes(pairs, members.size(), members.size() + findings.unreachable.size());
   return {};
 }
 
-std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
+std::expected<Findings, Failure> examine(Session& session, std::int64_t rate, bool will_repair) {
   const StatusView view = TRY(status_for_verify(session));
   Findings findings;
   findings.members = checks_of(session, view, rate);
@@ -163,7 +178,7 @@ std::expected<Findings, Failure> examine(Session& session, std::int64_t rate) {
       findings.unreachable.push_back(member.name);
     }
   }
-  const auto done = compare_all(findings);
+  const auto done = compare_all(findings, will_repair);
   if (!done) {
     const Session& failed = done.error().member->session();
     return std::unexpected(
@@ -226,11 +241,11 @@ int run_verify(Session& session, const Invocation& call) {
     return fail(globals, usage_failure("verify: --save-to requires --repair and a directory",
                                        "kvctl help verify"));
   }
-  auto findings = examine(session, rate);
+  auto findings = examine(session, rate, call.has("--repair"));
   std::expected<Json, Failure> repaired;
   if (findings && findings->is_repairable() && call.has("--repair")) {
     repaired = repair_one(*findings, call.option("--save-to", "outvoted"), globals.json);
-    findings = repaired ? examine(session, rate) : std::unexpected(repaired.error());
+    findings = repaired ? examine(session, rate, false) : std::unexpected(repaired.error());
   }
   if (!findings) {
     return fail(globals, findings.error());

@@ -1,5 +1,8 @@
 #include "client/kvctl/commands/health/vote.h"
 
+#include <algorithm>
+#include <iterator>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -10,6 +13,7 @@ Vote count_votes(const std::vector<ComparedPair>& pairs, std::size_t compared,
   std::set<std::string> keys;
   for (const ComparedPair& pair : pairs) {
     keys.insert(pair.found.diverged.begin(), pair.found.diverged.end());
+    std::ranges::copy(std::views::keys(pair.found.uncompared), std::inserter(keys, keys.end()));
   }
   std::set<std::size_t> outvoted;
   std::vector<std::size_t> majorities(compared);  // the number of keys for which it is in one

@@ -9,16 +9,10 @@
 
 namespace starling::cli {
 
-// Members are numbered from 0.
-struct ComparedPair {
-  std::size_t one = 0;
-  std::size_t other = 0;
-  MemberComparison found;
-};
-
 struct Vote {
   std::vector<std::size_t> outvoted;  // a majority agrees on a key that they have differently
-  // A member that is in the majority for every key that differs. Empty if there is none.
+  // A member that is in the majority for every key that differs or is not compared. Empty if there
+  // is none.
   std::optional<std::size_t> source;
 };
 
