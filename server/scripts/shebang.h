@@ -19,6 +19,7 @@ enum ScriptFlag : std::uint8_t {
   allow_stale = 1U << 2U,
   no_cluster = 1U << 3U,
   allow_cross_slot_keys = 1U << 4U,
+  allow_key_locking = 1U << 5U,  // of Upstash, without effect here: every script is atomic
 };
 }  // namespace script_flag
 
@@ -32,6 +33,7 @@ inline constexpr std::array script_flag_names{
     ScriptFlagName{script_flag::allow_stale, "allow-stale"},
     ScriptFlagName{script_flag::no_cluster, "no-cluster"},
     ScriptFlagName{script_flag::allow_cross_slot_keys, "allow-cross-slot-keys"},
+    ScriptFlagName{script_flag::allow_key_locking, "allow-key-locking"},
 };
 
 struct ScriptHead {
