@@ -392,6 +392,18 @@ starling_library(starling_resp
 # sim_mutants replaces these objects of the library (tests/sim/CMakeLists.txt).
 set_source_files_properties(resp/commands/change_list.cc resp/session/multi_state.cc resp/session/take_or_wait.cc resp/session/waiters.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# Upstash's REST protocol: HTTP requests to Redis commands, and replies to JSON or events.
+starling_library(starling_rest
+  SOURCES
+    rest/events.cc
+    rest/http_parser.cc
+    rest/operation.cc
+    rest/reply_json.cc
+    rest/response.cc
+    rest/results.cc
+  DEPS starling_resp starling_text lib::boost lib::json)
+set_source_files_properties(rest/http_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # Boost.Beast is slow to compile
+
 # The threads of long commands.
 starling_library(starling_turns
   SOURCES
@@ -446,6 +458,9 @@ starling_library(starling_node
     net/read_batch.cc
     net/read_coalescing.cc
     net/resp_listener.cc
+    net/rest_connection.cc
+    net/rest_listener.cc
+    net/rest_login.cc
     net/send_queue.cc
     net/socket_set.cc
     net/tcp_connection.cc
@@ -491,7 +506,7 @@ starling_library(starling_node
     traces/node_traces.cc
     traces/otlp.cc
     traces/tracer.cc
-  DEPS starling_config starling_replica starling_resp starling_turns starling_rocksdb starling_tls starling_web starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
+  DEPS starling_config starling_replica starling_resp starling_rest starling_turns starling_rocksdb starling_tls starling_web starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
 target_include_directories(starling_node SYSTEM PRIVATE ${STARLING_mimalloc_INCLUDE})  # only kvd links the library
 if(STARLING_SANITIZE STREQUAL "thread")  # as in client/CMakeLists.txt
   target_compile_options(starling_node PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)

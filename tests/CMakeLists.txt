@@ -230,6 +230,13 @@ add_test(NAME command_docs COMMAND command_docs --check ${PROJECT_SOURCE_DIR}/do
 set_tests_properties(command_docs PROPERTIES LABELS unit)
 add_dependencies(unit_tests command_docs)
 
+starling_test(test_rest LABEL unit
+  SOURCES
+    server/rest/http_parser_test.cc
+    server/rest/operation_test.cc
+    server/rest/results_test.cc
+  DEPS starling_rest)
+
 starling_test(test_scripts LABEL unit
   SOURCES
     server/scripts/interpreter_test.cc
@@ -351,6 +358,9 @@ add_test(NAME e2e_strong_faults COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run stro
 add_test(NAME e2e_shards COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4  # a split mostly waits for seals
   split_scenarios shard_procedure_scenarios shard_scenarios)
 add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios pki_scenarios user_scenarios page_access_scenarios)
+add_test(NAME e2e_rest COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run rest_client_scenarios rest_scenarios)
+set_tests_properties(e2e_rest PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_rest NEEDS kvd kvctl)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep

@@ -37,10 +37,10 @@ REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h",
 SHELL = {
     "node": ["security", "traces", "http", "net", "runtime", "telemetry", "config", "resp"],
     "offline": ["security", "config", "resp"],
-    "security": ["net", "runtime", "telemetry", "config", "resp"],
+    "security": ["net", "runtime", "telemetry", "config", "rest", "resp"],
     "traces": ["runtime", "telemetry", "config", "resp"],
     "http": ["net", "runtime", "telemetry", "config"],
-    "net": ["runtime", "telemetry", "config", "resp"],
+    "net": ["runtime", "telemetry", "config", "rest", "resp"],
     "runtime": ["telemetry", "resp"],
     "telemetry": [],
     "config": ["resp"],
@@ -103,6 +103,7 @@ BORDERS = [
     *((f"server/resp/{room}/", OUTSIDE_RESP + [f"server/resp/{other}" for other in (f"{room}/", *others)])
       for room, others in RESP_ROOMS.items()),
     ("server/resp/", [*OUTSIDE_RESP, "server/resp/"]),
+    ("server/rest/", ["common/text/", "wire/resp/", "server/resp/protocol/", "server/resp/table/command_table.h", "server/rest/"]),
     *layers("server/", SHELL, BELOW_THE_SHELL),
     ("server/", ["common/", "crdt/", "storage/", "wire/", "server/"]),
     *((f"client/kvctl/{folder}/", ["common/", "crdt/", "wire/"] + [f"client/kvctl/{other}/" for other in (folder, *below)])
@@ -130,6 +131,7 @@ HOMES = [
     ("RocksDB", r"rocksdb/", ["storage/rocksdb/", "tests/storage/"]),
     ("Cap'n Proto", r"capnp/|kj/|.*\.capnp\.h$", ["wire/", "tests/wire/"]),
     ("Asio", r"asio(/|\.hpp$)", ASIO_HOMES),
+    ("Boost.Beast", r"boost/beast", ["server/rest/http_parser.cc"]),
     ("toml++", r"toml\+\+/", ["server/config/config_file", "client/kvctl/commands/profiles"]),
     ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
     ("libmosquitto", r"mosquitto\.h$|mqtt_protocol\.h$", ["client/kvctl/feed/mqtt/broker.cc"]),
@@ -146,7 +148,7 @@ HOMES = [
     ("Google Benchmark", r"benchmark/", ["bench/"]),
 ]
 # The pure part owns no thread, socket, file or terminal. common/file/ writes files, and common/tls/ reads certificates.
-PURE = ["common/", "crdt/", "wire/", "server/replica/", "server/resp/", "server/scripts/", "server/raft/"]
+PURE = ["common/", "crdt/", "wire/", "server/replica/", "server/resp/", "server/rest/", "server/scripts/", "server/raft/"]
 IMPURE = (r"thread$|mutex$|shared_mutex$|atomic$|condition_variable$|future$|semaphore$|fstream$|filesystem$|iostream$|random$"
           r"|sys/|netinet/|arpa/|pthread\.h$|unistd\.h$|fcntl\.h$|poll\.h$|time\.h$")
 # Third-party headers that crdt/ may see; headers without a slash or suffix are the standard library's.

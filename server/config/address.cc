@@ -68,6 +68,19 @@ std::string to_string(const Address& address) {
   return (v6 ? "[" + address.host + "]" : address.host) + ":" + std::to_string(address.port);
 }
 
+std::optional<std::string> canonical_ip(std::string_view host) {
+  if (in_addr v4; parse_v4(host, v4)) {
+    return std::string(host);
+  }
+  in6_addr v6;
+  if (!parse_v6(host, v6)) {
+    return std::nullopt;
+  }
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  return IN6_IS_ADDR_V4MAPPED(&v6) ? inet_ntop(AF_INET, &v6.s6_addr[12], text.data(), text.size())
+                                   : inet_ntop(AF_INET6, &v6, text.data(), text.size());
+}
+
 bool is_loopback(std::string_view host) {
   if (in_addr v4; parse_v4(host, v4)) {
     return (ntohl(v4.s_addr) >> 24) == 127;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,9 @@ struct Address {
 // The error is the second half of a sentence: "has no port; write HOST:PORT".
 [[nodiscard]] Expected<Address> parse_address(std::string_view text);
 [[nodiscard]] std::string to_string(const Address& address);
+
+// One spelling for each IP address: "::ffff:10.0.0.1" gives "10.0.0.1". Nullopt for other text.
+[[nodiscard]] std::optional<std::string> canonical_ip(std::string_view host);
 
 // Both are false for host names other than localhost.
 [[nodiscard]] bool is_loopback(std::string_view host);

@@ -203,6 +203,55 @@ void read_unix_socket(Reader& reader, Config& config) {
   }
 }
 
+// Splits at commas, and removes spaces around the elements.
+std::vector<std::string> read_list(const Reader& reader, const std::string& flag) {
+  std::vector<std::string> list = CLI::detail::split(reader.find_value(flag).value_or(""), ',');
+  for (std::string& element : list) {
+    CLI::detail::trim(element);
+  }
+  std::erase(list, "");
+  return list;
+}
+
+// True for "https://shop.example:8443", as a browser writes it in the header Origin.
+bool is_web_origin(std::string_view text) {
+  const std::size_t host = text.find("://");
+  return host != std::string_view::npos && host > 0 && host + 3 < text.size() &&
+         text.find('/', host + 3) == std::string_view::npos &&
+         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789.-_+:/[]") ==
+             std::string_view::npos;
+}
+
+void read_rest(Reader& reader, RestConfig& rest) {
+  reader.address("--rest", rest.address, true);
+  rest.users = read_list(reader, "--rest-users");
+  if (rest.address && rest.users.empty()) {
+    reader.complain("--rest", net::to_string(*rest.address),
+                    "needs --rest-users, the users that may log in there");
+  }
+  for (const std::string& user : rest.users) {
+    if (user.find_first_of(": ") != std::string::npos) {
+      reader.complain("--rest-users", user.substr(0, user.find(':')),
+                      "is no list of names; write names without passwords, separated by commas");
+    }
+  }
+  rest.origins = read_list(reader, "--rest-origin");
+  for (const std::string& origin : rest.origins) {
+    if (origin != "*" && !is_web_origin(origin)) {
+      reader.complain("--rest-origin", origin,
+                      "is no origin; allowed: SCHEME://HOST[:PORT] in lower case and without a "
+                      "final slash, or *");
+    }
+  }
+  for (const std::string& proxy : read_list(reader, "--rest-proxy")) {
+    if (auto ip = net::canonical_ip(proxy)) {
+      rest.proxies.push_back(std::move(*ip));
+    } else {
+      reader.complain("--rest-proxy", proxy, "is no IP address; write it without a port");
+    }
+  }
+}
+
 void read_shard(Reader& reader, Config& config) {
   read_peers(reader, "--meet", config.meet);
   const auto name = reader.find_value("--shard");
@@ -294,7 +343,7 @@ void read_redis_settings(Reader& reader, resp::LastingSettings& settings) {
 
 // The reason why a listener may not leave loopback without --insecure; empty if it may. Clients
 // must need a certificate or a password. kvd knows the users only later, so the flags have to name
-// it.
+// it. Clients of --rest always need a password.
 std::string_view exposure(const Config& config, std::string_view flag) {
   if (!config.tls) {
     return "is not a loopback address, and without TLS whoever reaches it reads and writes "
@@ -306,7 +355,7 @@ std::string_view exposure(const Config& config, std::string_view flag) {
            "Add --insecure for the time of the change-over, if only trusted hosts can reach it";
   }
   if (config.tls->clients != tls::Ask::required && config.default_password_file.empty() &&
-      flag != "--peer") {
+      flag != "--peer" && flag != "--rest") {
     return "is not a loopback address, and clients need neither a certificate nor a password. Set "
            "--tls-clients to require, or --default-password-file. Add --insecure if only trusted "
            "hosts can reach it";
@@ -344,11 +393,12 @@ void read_data_bound(Reader& reader, replica::DataBound& bound) {
 
 // Checks rules between several flags.
 void check_ports(Reader& reader, const Config& config) {
-  const std::array<std::pair<const char*, const std::optional<net::Address>*>, 4> ports{
+  const std::array<std::pair<const char*, const std::optional<net::Address>*>, 5> ports{
       {{"--client", &config.client},
        {"--peer", &config.peer},
        {"--resp", &config.resp},
-       {"--http", &config.http}}};
+       {"--http", &config.http},
+       {"--rest", &config.rest.address}}};
   for (const auto& [flag, address] : ports) {
     const std::string_view why = exposure(config, flag);
     if (*address && !config.insecure && !net::is_loopback((*address)->host) && !why.empty()) {
@@ -487,6 +537,7 @@ Expected<Config> configure(GivenValues given, const Host& host) {
   read_peers(reader, "--join", config.join);
   read_shard(reader, config);
   read_unix_socket(reader, config);
+  read_rest(reader, config.rest);
   read_tls(reader, config.tls);
   read_traces(reader, config);
   if (const auto mode = reader.find_value("--sync")) {

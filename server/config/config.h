@@ -33,6 +33,14 @@ struct TlsConfig {
   bool allow_plain = false;
 };
 
+// The listener for data over HTTP.
+struct RestConfig {
+  std::optional<net::Address> address;  // empty: closed
+  std::vector<std::string> users;
+  std::vector<std::string> origins;  // for CORS; "*": all
+  std::vector<std::string> proxies;  // whose X-Forwarded-For counts, as `canonical_ip` writes them
+};
+
 struct Config {
   GivenValues given;              // the values that this configuration was made of
   std::vector<std::string> args;  // the command line
@@ -55,6 +63,7 @@ struct Config {
   std::vector<std::string> meet;
   std::string unix_socket;  // empty: none
   unsigned unix_socket_mode = 0600;
+  RestConfig rest;
   std::optional<TlsConfig> tls;
   std::optional<http::Url> traces;    // the collector; empty: no traces
   std::uint64_t trace_one_in = 1;     // of the requests without a trace; 0: none begins one

@@ -14,7 +14,7 @@
 namespace starling {
 namespace {
 
-bool takes_list(const Flag& flag) { return flag.name == "--join" || flag.name == "--meet"; }
+bool takes_list(const Flag& flag) { return flag.value.contains("[,"); }  // "ADDR[,ADDR]"
 
 std::string unknown_key(const std::string& name) {
   std::vector<std::string> keys;
@@ -65,8 +65,11 @@ std::string wanted(const Flag& flag) {
   if (flag.value.empty()) {
     return "wants true or false";
   }
-  return takes_list(flag) ? "wants a list of addresses such as [\"db1.example:7002\"]"
-                          : "wants a text in quotes or a whole number";
+  if (!takes_list(flag)) {
+    return "wants a text in quotes or a whole number";
+  }
+  return flag.value.starts_with("ADDR") ? "wants a list of addresses such as [\"db1.example:7002\"]"
+                                        : "wants a list of texts in quotes";
 }
 
 }  // namespace

@@ -452,6 +452,8 @@ void write_rejections(MetricsText& text, const Rejections& rejections, const Nod
   }
   list(Port::resp, {bad_frame, wrong_protocol, no_hello, too_many, slow_reader, memory, slow_sender,
                     tls, login, abandoned});
+  list(Port::rest, {bad_request, bad_method, no_hello, too_many, slow_reader, memory, slow_sender,
+                    tls, login, abandoned});
   list(Port::http, {bad_request, unknown_path, bad_method, slow_sender, tls, login});
 }
 

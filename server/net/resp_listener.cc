@@ -17,25 +17,37 @@ std::size_t max_unread(std::size_t unsent, std::size_t max_reply_bytes) {
   return unsent - std::min(unsent, max_reply_bytes + tick_bytes);
 }
 
+Port port_of(const Translator* translator) {
+  return translator != nullptr ? Port::rest : Port::resp;
+}
+
 }  // namespace
 
 // A Redis client: its socket and its session.
 class RespConnection final : public ConnectionHandler, public ReadBatch::Client {
  public:
-  RespConnection(RespListener& listener, std::unique_ptr<Connection> connection)
+  RespConnection(RespListener& listener, std::unique_ptr<Connection> connection,
+                 Translator* translator)
       : listener_(listener),
         connection_(std::move(connection)),
+        translator_(translator),
         session_(listener.server_, connection_->remote(), connection_->local()) {}
 
   [[nodiscard]] std::uint64_t id() const { return session_.id(); }
   [[nodiscard]] bool gone() const { return state_ == State::gone; }
-  [[nodiscard]] std::size_t held() const { return session_.memory_bytes() + connection_->unsent(); }
+  [[nodiscard]] std::size_t held() const {
+    return session_.memory_bytes() + connection_->unsent() +
+           (translator_ != nullptr ? translator_->memory_bytes() : 0);
+  }
   std::size_t held_noted = 0;
   void trim_buffers() { session_.trim_buffers(); }
 
   void start(std::shared_ptr<const resp::User> user) {
     if (user) {
       session_.auth().log_in(std::move(user));
+    }
+    if (translator_ != nullptr) {
+      translator_->attach(session_);
     }
     connection_->start(*this);
   }
@@ -46,7 +58,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   [[nodiscard]] std::unique_ptr<Connection> take_connection() { return std::move(connection_); }
 
   void refuse(Rejection reason, std::string_view error) {
-    listener_.rejections_.note(Port::resp, reason, connection_->remote(), error);
+    listener_.rejections_.note(port_of(translator_), reason, connection_->remote(), error);
     session_.reply().error(error);
     send();
     leave();
@@ -69,6 +81,9 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   void serve() override {
     session_.serve_input(ready_since_us_);
+    if (translator_ != nullptr) {
+      translator_->served();
+    }
     if (session_.is_blocked() && session_.input().size() >= max_ahead()) {
       connection_->pause_reading();  // further commands wait in the socket
       hold_back();
@@ -162,7 +177,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   }
 
   void cut_off(Rejection reason, std::string_view detail) {
-    listener_.rejections_.note(Port::resp, reason, connection_->remote(), detail);
+    listener_.rejections_.note(port_of(translator_), reason, connection_->remote(), detail);
     go();
   }
 
@@ -172,7 +187,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
     } else if (state_ == State::open && session_.input().size() > 0 && !session_.is_blocked() &&
                now() >= progress_us_ + listener_.limits_.partial_us) {
       cut_off(Rejection::slow_sender, "a request was begun and not finished");
-    } else if (state_ == State::open && session_.auth().needs_login() && !session_.is_blocked() &&
+    } else if (state_ == State::open && translator_ == nullptr && session_.auth().needs_login() &&
+               !session_.is_blocked() &&
                now() >= session_.connected_us() + listener_.limits_.login_us) {
       cut_off(Rejection::no_hello, "no login came in time");
     } else if (reads_nothing()) {
@@ -275,7 +291,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   void note_offence() {
     const auto note = [this](Rejection reason, std::string_view detail) {
-      listener_.rejections_.note(Port::resp, reason, connection_->remote(), detail);
+      listener_.rejections_.note(port_of(translator_), reason, connection_->remote(), detail);
     };
     switch (session_.protocol_error()) {
       case resp::ProtocolError::none:
@@ -315,6 +331,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
 
   RespListener& listener_;
   std::unique_ptr<Connection> connection_;
+  Translator* translator_;  // `connection_`, if its client speaks HTTP; otherwise null
   resp::Session session_;
   State state_ = State::open;
   bool lingers_ = false;  // included in the listener's lingering_
@@ -346,16 +363,26 @@ void RespListener::change_limits(std::size_t clients, std::size_t unsent) {
 
 void RespListener::accept(std::unique_ptr<Connection> connection,
                           std::shared_ptr<const resp::User> user) {
+  admit(std::move(connection), nullptr, std::move(user));
+}
+
+void RespListener::accept_translated(std::unique_ptr<Translator> translator) {
+  Translator* const same = translator.get();
+  admit(std::move(translator), same, nullptr);
+}
+
+void RespListener::admit(std::unique_ptr<Connection> connection, Translator* translator,
+                         std::shared_ptr<const resp::User> user) {
   ++counters_.resp_clients_accepted;
   const bool full = connections_.size() - lingering_ >= limits_.clients;
   if (draining_ || (full && lingering_ >= limits_.lingering)) {
     if (full) {
-      rejections_.note(Port::resp, Rejection::too_many, connection->remote());
+      rejections_.note(port_of(translator), Rejection::too_many, connection->remote());
     }
     return;
   }
   server_.users().refresh();
-  auto owned = std::make_unique<RespConnection>(*this, std::move(connection));
+  auto owned = std::make_unique<RespConnection>(*this, std::move(connection), translator);
   RespConnection& accepted = *owned;
   connections_.emplace(accepted.id(), std::move(owned));
   counters_.resp_clients = connections_.size();

@@ -8,6 +8,7 @@
 
 #include "server/net/connection.h"
 #include "server/net/read_batch.h"
+#include "server/net/translator.h"
 #include "server/resp/server.h"
 #include "server/telemetry/metrics.h"
 
@@ -38,6 +39,8 @@ class RespListener {
   // With `user` the client has logged in already.
   void accept(std::unique_ptr<Connection> connection,
               std::shared_ptr<const resp::User> user = nullptr);
+  // A client of the REST listener. It shares the limits with the others.
+  void accept_translated(std::unique_ptr<Translator> translator);
   // Runs the requests that wait in the read batch. Call it before each tick ends.
   void run_batch();
   // Sends the replies of a tick after its commit, and resumes commands that waited for the tick.
@@ -65,6 +68,9 @@ class RespListener {
  private:
   friend class RespConnection;
 
+  // `translator` is null, or the same object as `connection`.
+  void admit(std::unique_ptr<Connection> connection, Translator* translator,
+             std::shared_ptr<const resp::User> user);
   void add_to_batch(RespConnection& connection, std::size_t bytes);
   void remove(RespConnection& connection);
   void bury();

@@ -78,6 +78,7 @@ Listeners::Listeners(NodeResources& node, Driver& driver, resp::Backend& backend
       node_id_(node.view().node),
       native_(*this, native_limits(node), node.counters, node.rejections),
       peers_(*this, peer_limits(node), node.counters, node.rejections),
+      rest_(redis_, node.config, node.rejections),
       redis_(backend, redis_options(node, access_tools, traces), redis_limits(native_limits(node)),
              node.counters, node.rejections) {
   native_.use_users(redis_.server());
@@ -98,6 +99,7 @@ Listeners::Listeners(NodeResources& node, Driver& driver, resp::Backend& backend
   attach(native_, native_acceptor_, node.sockets.client, node.events.io_threads);
   attach(redis_, redis_acceptor_, node.sockets.resp, node.events.io_threads);
   attach(redis_, unix_acceptor_, node.sockets.unix_socket, node.events.io_threads);
+  attach(rest_, rest_acceptor_, node.sockets.rest, node.events.io_threads);
   attach(peers_, peer_acceptor_, node.sockets.peer, no_threads_);
   apply_config();
   apply_certificates();
@@ -110,7 +112,7 @@ void Listeners::accept_peers() {
 }
 
 void Listeners::accept_clients() {
-  for (auto* acceptor : {&native_acceptor_, &redis_acceptor_, &unix_acceptor_}) {
+  for (auto* acceptor : {&native_acceptor_, &redis_acceptor_, &unix_acceptor_, &rest_acceptor_}) {
     if (*acceptor) {
       (*acceptor)->start();
     }
@@ -141,11 +143,13 @@ void Listeners::flush() {
     redis_.flush();
   }
   peers_.flush();
+  rest_.resume();
 }
 
 void Listeners::after_second() {
   native_.sweep();
   redis_.sweep();
+  rest_.sweep();
   peers_.sweep();
 }
 
@@ -170,6 +174,7 @@ void Listeners::apply_certificates() {
   };
   apply(native_acceptor_, node_.tls->rules().client);
   apply(redis_acceptor_, node_.tls->rules().resp);
+  apply(rest_acceptor_, node_.tls->rules().rest);
   apply(peer_acceptor_, node_.tls->rules().peer);
 }
 
@@ -178,6 +183,7 @@ void Listeners::drain() {
   native_acceptor_.reset();
   peer_acceptor_.reset();
   redis_acceptor_.reset();
+  rest_acceptor_.reset();
   if (unix_acceptor_) {
     (void)::unlink(node_.config.unix_socket.c_str());
     unix_acceptor_.reset();

@@ -1,4 +1,4 @@
-// The listeners for native clients, Redis clients and peers, with their sockets.
+// The listeners for native clients, Redis clients, REST clients and peers, with their sockets.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include "server/net/core.h"
 #include "server/net/peer_listener.h"
 #include "server/net/resp_listener.h"
+#include "server/net/rest_listener.h"
 #include "server/node/resources.h"
 #include "server/resp/session/native_commands.h"
 #include "server/runtime/driver.h"
@@ -59,6 +60,7 @@ class Listeners final : public net::Core {
   const std::uint64_t node_id_;
   net::ClientListener native_;
   net::PeerListener peers_;
+  net::RestListener rest_;  // before `redis_`, which owns its connections
   net::RespListener redis_;
   resp::NativeCommands native_commands_{redis_.server()};
   const net::IoThreads no_threads_;  // connections to peers are few and stay on the main thread
@@ -67,6 +69,7 @@ class Listeners final : public net::Core {
   std::optional<net::Acceptor> peer_acceptor_;
   std::optional<net::Acceptor> redis_acceptor_;
   std::optional<net::Acceptor> unix_acceptor_;  // for Redis clients, always without TLS
+  std::optional<net::Acceptor> rest_acceptor_;
   bool redis_goes_first_ = false;
   bool is_draining_ = false;
 };

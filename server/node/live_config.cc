@@ -88,6 +88,9 @@ void LiveConfig::adopt(Config wanted) {
   config_.expiry_wait_seconds = wanted.expiry_wait_seconds;
   config_.feed_retention_seconds = wanted.feed_retention_seconds;
   config_.data_bound = wanted.data_bound;
+  config_.rest.users = std::move(wanted.rest.users);
+  config_.rest.origins = std::move(wanted.rest.origins);
+  config_.rest.proxies = std::move(wanted.rest.proxies);
   config_.redis = std::move(wanted.redis);
   apply_();
   log_.info("new settings", {{"changed", changed}, {"after_restart", after_restart}});

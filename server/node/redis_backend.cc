@@ -24,6 +24,10 @@ resp::Backend::NewOptions shown_options(const Config& config) {
   const std::string unsent = std::to_string(config.output_limit_bytes);
   const replica::RunningSettings running = running_settings(config);
   std::array<char, 4> mode{};
+  const auto given = [&](std::string_view flag) {
+    const auto found = config.given.find(flag);
+    return found == config.given.end() ? std::string() : found->second.text;
+  };
   return {
       {"appendfsync", fsync_name(config.sync)},
       {"away-limit", std::to_string(config.away_limit_hours)},
@@ -36,6 +40,9 @@ resp::Backend::NewOptions shown_options(const Config& config) {
       {"max-clients", std::to_string(config.max_clients)},  // `maxclients` may be lower
       {"output-limit", unsent},
       {"overload", config.refuse_overload ? "refuse" : "wait"},
+      {"rest-origin", given("--rest-origin")},
+      {"rest-proxy", given("--rest-proxy")},
+      {"rest-users", given("--rest-users")},
       {"unixsocket", config.unix_socket},
       {"unixsocketperm",
        {mode.begin(), std::to_chars(mode.begin(), mode.end(), config.unix_socket_mode, 8).ptr}},

@@ -55,7 +55,8 @@ Expected<void> NodeResources::open_ports() {
   sockets = std::move(bound);
   ready_line = "ready name=" + config.name + " client=" + address_of(sockets.client) +
                " peer=" + address_of(sockets.peer) + " resp=" + address_of(sockets.resp) +
-               " http=" + address_of(sockets.http);
+               " http=" + address_of(sockets.http) +
+               (sockets.rest ? " rest=" + address_of(sockets.rest) : "");
   if (sockets.http) {
     auto opened = http::AdminServer::open(std::move(*sockets.http),
                                           {.data = config.data,

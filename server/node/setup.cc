@@ -66,6 +66,7 @@ Expected<Sockets> open_sockets(const Config& config) {
   TRY(open(config.peer, "--peer", sockets.peer));
   TRY(open(config.resp, "--resp", sockets.resp));
   TRY(open(config.http, "--http", sockets.http));
+  TRY(open(config.rest.address, "--rest", sockets.rest));
   if (!config.unix_socket.empty()) {
     auto socket = TRY(net::listen_on_path(config.unix_socket, config.unix_socket_mode));
     sockets.unix_socket.emplace(std::move(socket));

@@ -39,6 +39,7 @@ struct Sockets {
   std::optional<net::ListenSocket> peer;
   std::optional<net::ListenSocket> resp;
   std::optional<net::ListenSocket> http;
+  std::optional<net::ListenSocket> rest;
   std::optional<net::ListenSocket> unix_socket;
 };
 // The error names the flag, the address and the reason.

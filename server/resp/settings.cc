@@ -76,7 +76,8 @@ bool belongs_to_node(std::string_view name) {
   constexpr std::array<std::string_view, 10> names{
       "appendfsync", "away-limit", "expiry-wait", "feed-retention", "log-budget",
       "max-clients", "maxclients", "max-data",    "output-limit",   "overload"};
-  return std::ranges::find(names, name) != names.end();
+  constexpr std::array<std::string_view, 3> of_rest{"rest-origin", "rest-proxy", "rest-users"};
+  return std::ranges::count(names, name) + std::ranges::count(of_rest, name) > 0;
 }
 
 Expected<void> check_memory(std::string_view name, std::string_view value) {

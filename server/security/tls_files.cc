@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "common/try.h"
+#include "server/rest/reply_json.h"
+#include "server/rest/response.h"
 #include "server/runtime/host.h"
 #include "wire/codec.h"
 
@@ -24,6 +26,12 @@ std::string refusal_of_clients() {
 
 std::string refusal_of_redis_clients() {
   return "-ERR this node takes only connections with TLS; redis-cli needs --tls and --cacert\r\n";
+}
+
+std::string refusal_of_rest_clients() {
+  const std::string body =
+      rest::error_json("ERR this node takes only connections with TLS; use https://");
+  return rest::to_text({.status = 400, .length = body.size()}) + body;
 }
 
 std::string refusal_of_peers() {
@@ -149,6 +157,7 @@ Expected<void> TlsFiles::load() {
   };
   rules_ = {.client = rules(*clients, Port::client, refusal_of_clients()),
             .resp = rules(*clients, Port::resp, refusal_of_redis_clients()),
+            .rest = rules(*clients, Port::rest, refusal_of_rest_clients()),
             .peer = rules(*peers, Port::peer, refusal_of_peers()),
             .pems = std::move(pems)};
   return {};

@@ -28,6 +28,7 @@ class TlsFiles {
   struct Rules {
     std::shared_ptr<const net::TlsRules> client;
     std::shared_ptr<const net::TlsRules> resp;
+    std::shared_ptr<const net::TlsRules> rest;
     std::shared_ptr<const net::TlsRules> peer;
     tls::Pems pems;  // for the HTTP listener
   };

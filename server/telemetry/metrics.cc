@@ -34,7 +34,8 @@ void append_escaped(std::string& out, std::string_view text) {
 }  // namespace
 
 std::string_view name(Port port) {
-  constexpr std::array<std::string_view, port_count> names{"client", "peer", "http", "resp"};
+  constexpr std::array<std::string_view, port_count> names{"client", "peer", "http", "resp",
+                                                           "rest"};
   return names[static_cast<std::size_t>(port)];
 }
 

@@ -57,8 +57,8 @@ struct ShellCounters {
   std::uint64_t trace_spans_dropped = 0;
 };
 
-enum class Port : std::uint8_t { client, peer, http, resp };
-inline constexpr std::size_t port_count = 4;
+enum class Port : std::uint8_t { client, peer, http, resp, rest };
+inline constexpr std::size_t port_count = 5;
 
 // The reason why a listener rejected a connection or a request.
 enum class Rejection : std::uint8_t {

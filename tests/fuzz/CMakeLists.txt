@@ -9,6 +9,7 @@ starling_fuzz(fuzz_resp_request SOURCES fuzz_resp_request.cc DEPS starling_resp)
 starling_fuzz(fuzz_resp_session SOURCES fuzz_resp_session.cc resp_commands.cc resp_play.cc resp_value.cc
   DEPS starling_resp starling_turns starling_memory_store)
 starling_fuzz(fuzz_dump SOURCES fuzz_dump.cc DEPS starling_resp)
+starling_fuzz(fuzz_rest SOURCES fuzz_rest.cc DEPS starling_rest)
 starling_fuzz(fuzz_json SOURCES fuzz_json.cc DEPS starling_json)
 starling_fuzz(fuzz_rdb SOURCES fuzz_rdb.cc DEPS starling_migration)
 starling_fuzz(fuzz_backup SOURCES fuzz_backup.cc DEPS starling_backup_files)

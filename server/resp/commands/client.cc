@@ -420,7 +420,7 @@ CommandRows client_commands() {
   using enum CommandFlag;
   // clang-format off
   static constexpr CommandInfo rows[] = {
-    {"client", nullptr, -2, no_flags, no_keys,
+    {"client", nullptr, -2, per_connection, no_keys,
      Group::connection, "2.4.0", ReplyShape::mixed, "subcommand ...",
      "About connections", "that of the subcommand"},
     {"client|getname", getname, 2, noscript | loading | stale | keeps_context, no_keys,

@@ -268,13 +268,15 @@ CommandRows cluster_commands() {
     {"cluster|slots", with_settled_nodes<reply_slots>, 2, stale, no_keys,
      Group::cluster, "3.0.0", ReplyShape::array, "",
      "All slots and the nodes that serve them, the nearest first", "O(1)"},
-    {"asking", in_cluster<accept_asking>, 1, fast | acl_connection, no_keys,
+    {"asking", in_cluster<accept_asking>, 1, fast | acl_connection | per_connection, no_keys,
      Group::cluster, "3.0.0", ReplyShape::ok, "",
      "Accepted, but never needed: no reply is ASK", "O(1)"},
-    {"readonly", in_cluster<take_for_replica>, 1, loading | stale | fast | acl_connection, no_keys,
+    {"readonly", in_cluster<take_for_replica>, 1, loading | stale | fast | acl_connection |
+     per_connection, no_keys,
      Group::cluster, "3.0.0", ReplyShape::ok, "",
      "Accepted from clients that take this node for a replica", "O(1)"},
-    {"readwrite", in_cluster<take_for_master>, 1, loading | stale | fast | acl_connection, no_keys,
+    {"readwrite", in_cluster<take_for_master>, 1, loading | stale | fast | acl_connection |
+     per_connection, no_keys,
      Group::cluster, "3.0.0", ReplyShape::ok, "",
      "Takes READONLY back", "O(1)"},
   };

@@ -155,7 +155,6 @@ void horizon(Call& call) {
 // token, answers OK as soon as this node has applied everything that the token covers. So a client
 // that changes nodes reads its own writes.
 void session(Call& call) {
-  constexpr std::uint64_t timeout_us = 5'000'000;
   const VersionVector& applied = call.server.backend().replica().applied();
   if (call.size() > 2) {
     call.wrong_arity();
@@ -180,7 +179,7 @@ void session(Call& call) {
     return;
   }
   const bool within_multi = call.tx != nullptr;
-  const std::uint64_t deadline_us = call.session.request().arrived_us() + timeout_us;
+  const std::uint64_t deadline_us = call.session.request().arrived_us() + session_token_timeout_us;
   if (within_multi || call.server.backend().now().monotonic_us >= deadline_us) {
     call.reply.error(
         "BEHIND this node has not yet applied all that the token names; try again, or ask the node "

@@ -199,19 +199,19 @@ CommandRows pubsub_commands() {
   // clang-format off
   static constexpr CommandInfo rows[] = {
     {"subscribe", subscribe<Space::channel>, -2, pubsub | noscript | loading | stale |
-     allow_subscribed | channel_list, no_keys,
+     allow_subscribed | channel_list | per_connection, no_keys,
      Group::pubsub, "2.0.0", ReplyShape::push, "channel [channel ...]",
      "Subscribes to channels", "O(N) for the given names"},
     {"unsubscribe", unsubscribe<Space::channel>, -1, pubsub | noscript | loading | stale |
-     allow_subscribed, no_keys,
+     allow_subscribed | per_connection, no_keys,
      Group::pubsub, "2.0.0", ReplyShape::push, "[channel [channel ...]]",
      "Unsubscribes from channels, or from all", "O(N) for the given names"},
     {"psubscribe", psubscribe, -2, pubsub | noscript | loading | stale | allow_subscribed |
-     pattern_list, no_keys,
+     pattern_list | per_connection, no_keys,
      Group::pubsub, "2.0.0", ReplyShape::push, "pattern [pattern ...]",
      "Subscribes to the channels that match patterns", "O(N) for the given names"},
-    {"punsubscribe", punsubscribe, -1, pubsub | noscript | loading | stale | allow_subscribed,
-     no_keys,
+    {"punsubscribe", punsubscribe, -1, pubsub | noscript | loading | stale | allow_subscribed |
+     per_connection, no_keys,
      Group::pubsub, "2.0.0", ReplyShape::push, "[pattern [pattern ...]]",
      "Unsubscribes from patterns, or from all", "O(N) for the given names"},
     {"publish", publish<Space::channel>, 3, pubsub | loading | stale | fast | repeatable |
@@ -221,12 +221,12 @@ CommandRows pubsub_commands() {
      "O(N + P) for the subscribers and all patterns",
      "Reaches the subscribers of all connected nodes, and returns their number."},
     {"ssubscribe", subscribe<Space::shard>, -2, pubsub | noscript | loading | stale |
-     allow_subscribed | channel_list, key_range(1, -1, 1, "not_key"),
+     allow_subscribed | channel_list | per_connection, key_range(1, -1, 1, "not_key"),
      Group::pubsub, "7.0.0", ReplyShape::push, "shardchannel [shardchannel ...]",
      "Subscribes to shard channels, whose messages stay within their shard",
      "O(N) for the given names"},
     {"sunsubscribe", unsubscribe<Space::shard>, -1, pubsub | noscript | loading | stale |
-     allow_subscribed, key_range(1, -1, 1, "not_key"),
+     allow_subscribed | per_connection, key_range(1, -1, 1, "not_key"),
      Group::pubsub, "7.0.0", ReplyShape::push, "[shardchannel [shardchannel ...]]",
      "Unsubscribes from shard channels, or from all", "O(N) for the given names"},
     {"spublish", publish<Space::shard>, 3, pubsub | loading | stale | fast | repeatable |

@@ -330,11 +330,12 @@ CommandRows server_commands() {
      "Waits until peers have this connection's writes", "O(1)",
      "Counts the nodes that have applied this connection's writes; unreachable nodes are not "
      "among them."},
-    {"monitor", monitor, 1, admin | noscript | loading | stale, no_keys,
+    {"monitor", monitor, 1, admin | noscript | loading | stale | per_connection, no_keys,
      Group::server, "1.0.0", ReplyShape::ok, "",
      "Sends every command that the server runs, until the connection ends",
      "O(1), and O(1) for every command that runs"},
-    {"shutdown", shutdown, -1, admin | noscript | loading | stale | no_multi | allow_busy, no_keys,
+    {"shutdown", shutdown, -1, admin | noscript | loading | stale | no_multi | allow_busy |
+     per_connection, no_keys,
      Group::server, "1.0.0", ReplyShape::none, "[NOSAVE|SAVE] [NOW] [FORCE] [ABORT]",
      "Stops the server", "O(1)"},
     {"waitaof", waitaof, 4, noscript, no_keys,

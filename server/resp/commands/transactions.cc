@@ -69,24 +69,26 @@ CommandRows transaction_commands() {
   // clang-format off
   static constexpr CommandInfo rows[] = {
     {"multi", multi, 1, noscript | loading | stale | fast | allow_busy | never_queued |
-     starts_multi, no_keys,
+     starts_multi | per_connection, no_keys,
      Group::transactions, "1.2.0", ReplyShape::ok, "",
      "Begins a transaction: queues the following commands", "O(1)"},
-    {"exec", exec, 1, noscript | loading | stale | skip_slowlog | never_queued | runs_queue,
-     no_keys,
+    {"exec", exec, 1, noscript | loading | stale | skip_slowlog | never_queued | runs_queue |
+     per_connection, no_keys,
      Group::transactions, "1.2.0", ReplyShape::mixed, "",
      "Runs the queued commands, or none if a watched key has changed",
      "the sum of the queued commands", "All writes become visible at once on every other node."},
-    {"discard", discard, 1, noscript | loading | stale | fast | allow_busy | never_queued, no_keys,
+    {"discard", discard, 1, noscript | loading | stale | fast | allow_busy | never_queued |
+     per_connection, no_keys,
      Group::transactions, "2.0.0", ReplyShape::ok, "",
      "Discards the queued commands", "O(1)"},
     {"watch", watch, -2, noscript | loading | stale | fast | allow_busy | never_queued |
-     watches_keys, key_range(1, -1, 1, "RO"),
+     watches_keys | per_connection, key_range(1, -1, 1, "RO"),
      Group::transactions, "2.2.0", ReplyShape::ok, "key [key ...]",
      "Lets the next EXEC fail if one of these keys changes", "O(N) for the given keys",
      "Protects from writes that this node sees before EXEC, not from writes on the other side of "
      "a partition."},
-    {"unwatch", unwatch, 1, noscript | loading | stale | fast | allow_busy, no_keys,
+    {"unwatch", unwatch, 1, noscript | loading | stale | fast | allow_busy | per_connection,
+     no_keys,
      Group::transactions, "2.2.0", ReplyShape::ok, "",
      "Ends the watch of all keys", "O(N) for the watched keys"},
   };

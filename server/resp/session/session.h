@@ -61,6 +61,8 @@ class Session {
   [[nodiscard]] Server& server() { return server_; }
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const std::string& remote() const { return remote_; }
+  // A proxy uses one connection for the requests of many clients.
+  void set_remote(std::string remote) { remote_ = std::move(remote); }
   [[nodiscard]] const std::string& local() const { return local_; }
   [[nodiscard]] std::uint64_t connected_us() const { return connected_us_; }  // monotonic
 

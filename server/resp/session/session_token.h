@@ -10,6 +10,9 @@
 
 namespace starling::resp {
 
+// How long a request waits for the writes of its token.
+inline constexpr std::uint64_t session_token_timeout_us = 5'000'000;
+
 struct SessionToken {
   VersionVector seen;
   std::uint64_t shard = 0;  // 0: the cluster has no shards

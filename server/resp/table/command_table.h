@@ -80,6 +80,10 @@ enum CommandFlag : std::uint64_t {
   acl_keyspace = 1ULL << 48U,
   acl_connection = 1ULL << 49U,
   acl_collections = 1ULL << 50U,  // @set, @sortedset and @list
+
+  // Changes the state of its connection, or does not give exactly one reply. The REST listener
+  // refuses it, because a connection there may serve many clients.
+  per_connection = 1ULL << 51U,
 };
 }  // namespace flag
 using CommandFlag = flag::CommandFlag;
