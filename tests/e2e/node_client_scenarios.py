@@ -2,6 +2,7 @@
 
 import contextlib
 import fcntl
+import pathlib
 import subprocess
 
 from harness import BIN, PIPE_PATIENCE, ROOT, Failed, need_program
@@ -10,16 +11,16 @@ from redis_py_scenarios import await_cluster_nodes
 PROGRAMS = ROOT / "tests" / "npm"
 
 
-def installed():
+def installed(programs=PROGRAMS):
     """A directory below build/ with the programs and their packages; npm fetches them once for each lock file."""
     need_program("npm", "npm")
-    directory = BIN.parent / "npm"
+    directory = BIN.parent / programs.name
     directory.mkdir(exist_ok=True)
     with open(directory / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        wanted, there = PROGRAMS / "package-lock.json", directory / "package-lock.json"
+        wanted, there = programs / "package-lock.json", directory / "package-lock.json"
         fresh = there.exists() and there.read_bytes() == wanted.read_bytes() and (directory / "complete").exists()
-        for file in PROGRAMS.iterdir():
+        for file in filter(pathlib.Path.is_file, programs.iterdir()):
             copy = directory / file.name
             if not copy.exists() or copy.read_bytes() != file.read_bytes():  # another scenario may be reading it
                 copy.write_bytes(file.read_bytes())

@@ -52,7 +52,7 @@ def import_certificates(home, directory, with_own=True):
 class Browser:
     """With a `home`, it has the certificates of that directory, and shows its own one without a question."""
 
-    def __init__(self, width=1300, height=1000, home=None):
+    def __init__(self, width=1300, height=1000, home=None, flags=(), logs_network=False):
         need_program("chromium", "chromium")
         need_program("chromedriver", "chromium-driver")
         self.address = free_address()
@@ -61,10 +61,11 @@ class Browser:
                                        env={**os.environ, "HOME": str(home)} if home else None)
         arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--disable-background-networking",
                      "--hide-scrollbars", "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",
-                     f"--window-size={width},{height}"]
+                     f"--window-size={width},{height}", *flags]
         any_certificate = {"https://127.0.0.1:*,*": {"setting": {"filters": [{}]}}}
         options = {"args": arguments, "prefs": {"profile.content_settings.exceptions.auto_select_certificate": any_certificate}}
-        capabilities = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "ALL"}}
+        logs = {"browser": "ALL", **({"performance": "ALL"} if logs_network else {})}
+        capabilities = {"browserName": "chrome", "goog:chromeOptions": options, "goog:loggingPrefs": logs}
         eventually(self._answers, "chromedriver answers")
         self.session = ""
         self.session = self._ask("/session", {"capabilities": {"alwaysMatch": capabilities}})["sessionId"]
@@ -88,6 +89,9 @@ class Browser:
 
     def open(self, url):
         self._ask("/url", {"url": url})
+
+    def reload(self):
+        self._ask("/refresh", {})
 
     def run(self, script, *arguments):
         """The value that the JavaScript returns."""
@@ -148,6 +152,12 @@ class Browser:
     def complaints(self):
         """Errors and warnings of the page's console."""
         return [line["message"] for line in self._ask("/se/log", {"type": "browser"}) if line["level"] in ("SEVERE", "WARNING")]
+
+    def responses(self):
+        """With `logs_network`: (URL, protocol) of each response since the last call."""
+        events = [json.loads(line["message"])["message"] for line in self._ask("/se/log", {"type": "performance"})]
+        received = [event["params"]["response"] for event in events if event["method"] == "Network.responseReceived"]
+        return [(response["url"], response.get("protocol")) for response in received]
 
     def __enter__(self):
         return self
