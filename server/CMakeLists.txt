@@ -431,6 +431,9 @@ add_custom_command(OUTPUT web_files.cc DEPENDS ${web_files} ${PROJECT_SOURCE_DIR
   COMMAND ${CMAKE_COMMAND} -D OUTPUT=web_files.cc -D "FILES=${web_files}" -P ${PROJECT_SOURCE_DIR}/cmake/StarlingWebFiles.cmake)
 starling_library(starling_web SOURCES ${CMAKE_CURRENT_BINARY_DIR}/web_files.cc)
 
+# A library of its own, for its fuzzer.
+starling_library(starling_link_compression SOURCES net/link_compression.cc DEPS lib::zstd)
+
 # The shell: sockets, disks, clocks and threads.
 starling_library(starling_node
   SOURCES
@@ -506,7 +509,7 @@ starling_library(starling_node
     traces/node_traces.cc
     traces/otlp.cc
     traces/tracer.cc
-  DEPS starling_config starling_replica starling_resp starling_rest starling_turns starling_rocksdb starling_tls starling_web starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
+  DEPS starling_config starling_link_compression starling_replica starling_resp starling_rest starling_turns starling_rocksdb starling_tls starling_web starling_wire lib::asio lib::curl lib::fmt lib::spdlog lib::microhttpd)
 target_include_directories(starling_node SYSTEM PRIVATE ${STARLING_mimalloc_INCLUDE})  # only kvd links the library
 if(STARLING_SANITIZE STREQUAL "thread")  # as in client/CMakeLists.txt
   target_compile_options(starling_node PUBLIC $<$<CXX_COMPILER_ID:GNU>:-Wno-tsan>)

@@ -135,7 +135,7 @@ HOMES = [
     ("toml++", r"toml\+\+/", ["server/config/config_file", "client/kvctl/commands/profiles"]),
     ("libedit", r"editline/", ["client/kvctl/base/line_editor"]),
     ("libmosquitto", r"mosquitto\.h$|mqtt_protocol\.h$", ["client/kvctl/feed/mqtt/broker.cc"]),
-    ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/replica/checkpoint/", "tests/"]),
+    ("zlib and zstd", r"zlib\.h$|zstd\.h$", ["client/", "server/net/link_compression.cc", "server/replica/checkpoint/", "tests/"]),
     ("libmicrohttpd", r"microhttpd\.h$", ["server/http/", "server/net/"]),
     ("OpenSSL", r"openssl/", ["common/tls/", "common/text/base64.cc", "server/scripts/sha1.cc", "tests/common/tls/"]),
     ("libraft", r"raft\.h$", ["server/raft/raft_engine.cc"]),

@@ -95,6 +95,12 @@ std::expected<std::optional<std::string_view>, FrameError> FrameReader::next() {
   return body;
 }
 
+std::string FrameReader::take_rest() {
+  std::string rest = buffer_.substr(consumed_);
+  buffer_.resize(consumed_);
+  return rest;
+}
+
 void FrameReader::drop_consumed() {
   if (consumed_ == buffer_.size()) {
     buffer_.clear();

@@ -62,6 +62,9 @@ class FrameReader {
   // of next or feed.
   [[nodiscard]] std::expected<std::optional<std::string_view>, FrameError> next();
 
+  // Removes and returns the bytes behind the last body, if the stream changes its format there.
+  [[nodiscard]] std::string take_rest();
+
   // Bytes that were fed but not yet returned. If this is not zero at the end of the stream, the
   // stream ended inside a frame.
   [[nodiscard]] std::size_t buffered() const { return buffer_.size() - consumed_; }

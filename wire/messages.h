@@ -116,7 +116,14 @@ struct Hello {
   KeyRows key_rows = KeyRows::off;
   bool lacks_raft = false;  // it was built without strong keys
   ShardTag shard{};
+  std::string zone{};       // empty: none
+  bool wants_zstd = false;  // it compresses links to other zones
   friend bool operator==(const Hello&, const Hello&) = default;
+};
+
+// The sender's last plain frame. One zstd stream with all further frames follows (R6.5).
+struct Compressed {
+  friend bool operator==(const Compressed&, const Compressed&) = default;
 };
 
 // Entries of one origin, sent by the origin itself or in answer to a pull.
@@ -342,7 +349,7 @@ inline constexpr std::size_t goodbye_reasons = 9;
 
 using PeerMessage = std::variant<Hello, Push, Pull, PullNack, Ack, Heartbeat, MemberFacts,
                                  DigestRequest, DigestReply, Goodbye, StatePull, StateRows,
-                                 Interest, Messages, Closed, Strong, Guest, Usage>;
+                                 Interest, Messages, Closed, Strong, Guest, Usage, Compressed>;
 
 // ---------------------------------------------------------------- clients
 

@@ -47,6 +47,9 @@ struct PeerMessage {
 
     usage @20 :Usage;
     # Only between nodes of feature level 5.
+
+    compressed @22 :Void;
+    # The sender's last plain frame. One zstd stream with all further frames follows.
   }
 
   guestFitness @21 :UInt8;  # of the sender of a `guest`, as in Heartbeat
@@ -116,6 +119,8 @@ struct Hello {
   keyRows @19 :UInt8;  # disk format 4: 0 off, 1 undecided, 2 on, 3 required of all members
   lacksRaft @20 :Bool;  # built without strong keys, whatever its feature level
   shard @21 :ShardTag;  # absent: all zero
+  zone @22 :Text;  # empty: none
+  wantsZstd @23 :Bool;  # it compresses links to other zones
 }
 
 struct ShardTag {

@@ -121,6 +121,10 @@ void put(schema::Hello::Builder out, const Hello& hello) {
     out.setRespAddress(as_text(hello.resp_address));
   }
   put_predecessors(out, hello.predecessors);
+  if (!hello.zone.empty()) {
+    out.setZone(as_text(hello.zone));
+  }
+  out.setWantsZstd(hello.wants_zstd);
 }
 
 // The bytes of put_run before the entries.
@@ -157,9 +161,10 @@ struct PeerEncoder {
     const std::size_t words =
         capnp::sizeInWords<schema::Hello>() + capnp::sizeInWords<schema::ShardTag>() +
         2 * capnp::sizeInWords<schema::Origin>() + words_of(hello.cluster) + words_of(hello.name) +
-        words_of(hello.resp_address) + words_of(hello.applied) + words_of(hello.durable) +
-        words_of(hello.floor) + words_of(hello.stable) + words_of_members(hello.members) +
-        words_of_clocks(hello.clocks) + hello.predecessors.size() + 1 +
+        words_of(hello.resp_address) + words_of(hello.zone) + words_of(hello.applied) +
+        words_of(hello.durable) + words_of(hello.floor) + words_of(hello.stable) +
+        words_of_members(hello.members) + words_of_clocks(hello.clocks) +
+        hello.predecessors.size() + 1 +
         hello.hashes.size() * capnp::sizeInWords<schema::StreamHash>();
     return build_frame<Root>(words, [&](auto root) { put(root.initHello(), hello); });
   }
@@ -392,6 +397,10 @@ struct PeerEncoder {
     });
   }
 
+  std::string operator()(const Compressed&) const {
+    return build_frame<Root>(0, [](auto root) { root.setCompressed(); });
+  }
+
   std::string operator()(const Goodbye& goodbye) const {
     const std::string detail = make_plain_text(goodbye.detail, max_sentence_size);
     const std::size_t words = capnp::sizeInWords<schema::Goodbye>() + words_of(detail);
@@ -451,6 +460,8 @@ class PeerDecoder {
         return Guest{checker_.bytes(in.getGuest()), fitness_of(in.getGuestFitness())};
       case schema::PeerMessage::USAGE:
         return usage(in.getUsage());
+      case schema::PeerMessage::COMPRESSED:
+        return Compressed{};
     }
     checker_.fail(CodecError::unknown_message);
     return {};
@@ -529,6 +540,8 @@ class PeerDecoder {
     out.deadline_clock_ms = in.getDeadlineClockMs();
     out.clocks = clocks(in.getClocks());
     out.resp_address = checker_.text(in.getRespAddress(), max_address_size);
+    out.zone = checker_.text(in.getZone(), max_name_size);
+    out.wants_zstd = in.getWantsZstd();
     out.predecessors = nodes(in.getPredecessors());
     return out;
   }

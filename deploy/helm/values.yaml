@@ -30,7 +30,7 @@ strong:
   prefixes: []  # keys that are linearizable, such as ["{bull}:"] for BullMQ
   voters: 3     # of each shard: 1, 3 or 5
 
-# The name of this region, and the DNS domain of its Kubernetes cluster.
+# The name of this region, which is the --zone of its pods, and the DNS domain of its Kubernetes cluster.
 region: ""
 clusterDomain: cluster.local
 

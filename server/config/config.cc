@@ -252,6 +252,14 @@ void read_rest(Reader& reader, RestConfig& rest) {
   }
 }
 
+void read_zone(Reader& reader, Config& config) {
+  reader.name("--zone", config.zone);
+  config.compresses_zones = reader.toggle("--compress-zones");
+  if (config.compresses_zones && config.zone.empty()) {
+    reader.complain("--compress-zones", "true", "needs --zone, the zone of this node");
+  }
+}
+
 void read_shard(Reader& reader, Config& config) {
   read_peers(reader, "--meet", config.meet);
   const auto name = reader.find_value("--shard");
@@ -527,6 +535,7 @@ Expected<Config> configure(GivenValues given, const Host& host) {
   }
   reader.name("--name", config.name);
   reader.name("--cluster", config.cluster);
+  read_zone(reader, config);
   reader.address("--client", config.client, true);
   reader.address("--peer", config.peer, true);
   reader.address("--resp", config.resp, true);

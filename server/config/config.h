@@ -49,6 +49,8 @@ struct Config {
   std::filesystem::path data;
   std::string name;
   std::string cluster = "starling";
+  std::string zone;  // empty: none
+  bool compresses_zones = false;
   // The addresses of the listeners. An empty one is closed. Port 0 takes a free port.
   std::optional<net::Address> client = net::Address{"127.0.0.1", 7001};
   std::optional<net::Address> peer = net::Address{"127.0.0.1", 7002};

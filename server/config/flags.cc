@@ -10,6 +10,11 @@ constexpr std::array table{
     Flag{"--data", "DIR", "Data directory of this node (required)"},
     Flag{"--name", "NAME", "Unique in the cluster; default: the host's name"},
     Flag{"--cluster", "NAME", "Only nodes of the same cluster talk; default: starling"},
+    Flag{"--zone", "NAME",
+         "The region or availability zone; a node copies data from its own zone first; default: "
+         "none"},
+    Flag{"--compress-zones", "",
+         "Compress the links to members in other zones that have this flag, too"},
     Flag{"--client", "ADDR",
          "Listen address for kvctl and native clients; default: 127.0.0.1:7001"},
     Flag{"--peer", "ADDR", "Listen address for other nodes; default: 127.0.0.1:7002"},

@@ -64,6 +64,10 @@ void write_peers(JsonWriter& json, const NodeStatus& status) {
     json.key("name").value(peer.name);
     json.key("node").value(std::to_string(peer.node));
     json.key("address").value(peer.address);
+    json.key("zone").value(peer.zone);
+    json.key("compressed").value(peer.is_compressed);
+    json.key("bytes_before_compression").value(peer.bytes_before_compression);
+    json.key("bytes_after_compression").value(peer.bytes_after_compression);
     json.key("connected").value(peer.connected);
     json.key("cut").value(peer.cut);
     json.key("breaker").value(replica::name(peer.breaker));

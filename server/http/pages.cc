@@ -153,6 +153,18 @@ void write_peer_metrics(MetricsText& text, const replica::View& view) {
   text.gauge("starling_peer_push_under_way_bytes",
              "Bytes of entries sent to this member that it has not acknowledged yet.");
   per_peer(text, view, [](const PeerView& p) { return p.bytes_under_way; });
+  text.gauge("starling_peer_info",
+             "Always 1; the label is the zone of this member, and empty if none is known.");
+  for (const PeerView& peer : view.peers) {
+    text.sample(std::uint64_t{1},
+                {{"peer", peer.name}, {"node", std::to_string(peer.node)}, {"zone", peer.zone}});
+  }
+  text.counter("starling_peer_compression_input_bytes_total",
+               "Bytes of messages to this member that were compressed: --compress-zones.");
+  per_peer(text, view, [](const PeerView& p) { return p.bytes_before_compression; });
+  text.counter("starling_peer_compression_output_bytes_total",
+               "Size of the same messages after compression.");
+  per_peer(text, view, [](const PeerView& p) { return p.bytes_after_compression; });
   text.gauge("starling_peer_log_bytes",
              "Log behind what this member has on its disk: kept for it while it is unreachable.");
   per_peer(text, view, [](const PeerView& p) { return p.log_bytes; });
@@ -509,6 +521,7 @@ Page health(const Facts& facts) {
   if (snapshot != nullptr) {
     json.key("name").value(snapshot->name);
     json.key("cluster").value(snapshot->cluster);
+    json.key("zone").value(snapshot->view.zone);
     json.key("node").value(std::to_string(snapshot->view.node));
     json.key("fitness").value(name_of(snapshot->view.fitness));
     write_problems(json, snapshot->view);
@@ -542,9 +555,10 @@ Page metrics(const Facts& facts, const Rejections& rejections) {
   const NodeStatus* snapshot = facts.answer.snapshot.get();
   if (snapshot != nullptr) {
     text.gauge("starling_info", "Always 1; the labels name this node.")
-        .sample(
-            std::uint64_t{1},
-            {{"name", snapshot->name}, {"cluster", snapshot->cluster}, {"version", version_text}});
+        .sample(std::uint64_t{1}, {{"name", snapshot->name},
+                                   {"cluster", snapshot->cluster},
+                                   {"version", version_text},
+                                   {"zone", snapshot->view.zone}});
   }
   text.gauge("starling_ready", "1 if clients are served here.")
       .sample(std::uint64_t{reasons_not_ready(facts.answer).empty() ? 1u : 0u});

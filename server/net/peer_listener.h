@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <unordered_map>
@@ -18,6 +19,8 @@
 namespace starling::net {
 
 // The listener transports frames (docs/internals/peer-protocol.md). The core interprets them.
+// A connection compresses from the message Compressed on. It does a limited amount of that work in
+// each tick, so that a large value does not hold up clients.
 // Runs on: main thread.
 class PeerListener {
  public:
@@ -45,6 +48,7 @@ class PeerListener {
 
   void add(std::unique_ptr<Connection> connection, std::optional<replica::DialId> dial);
   void remove(Session& session);
+  void continue_in_next_tick(replica::ConnectionId id);
   [[nodiscard]] const std::shared_ptr<const std::string>& frame_of(const wire::Push& push);
 
   Core& core_;
@@ -55,6 +59,8 @@ class PeerListener {
   std::unordered_map<replica::ConnectionId, std::unique_ptr<Session>> sessions_;
   std::vector<std::unique_ptr<Session>> graveyard_;  // as in ClientListener
   std::vector<replica::ConnectionId> written_;       // connections with new bytes in this tick
+  std::set<replica::ConnectionId> unfinished_;       // with bytes left to compress or decompress
+  std::uint64_t ticks_ = 0;
   // The pushes of this tick, by their first and last dot and their flags. Most peers get the same.
   using PushName = std::tuple<Origin, std::uint64_t, std::uint64_t, bool, bool, bool>;
   std::map<PushName, std::shared_ptr<const std::string>> push_frames_;

@@ -54,6 +54,7 @@ resp::Options redis_options(const NodeResources& node, resp::AccessTools& access
   options.allow_debug = config.allow_faults;
   options.as_cluster = config.redis_cluster;
   options.cluster_name = config.cluster;
+  options.zone = config.zone;
   if (node.sockets.resp) {
     options.member_address = advertised_address(config, *node.sockets.resp, config.advertise_resp);
   }

@@ -30,6 +30,7 @@ resp::Backend::NewOptions shown_options(const Config& config) {
   };
   return {
       {"appendfsync", fsync_name(config.sync)},
+      {"availability-zone", config.zone},
       {"away-limit", std::to_string(config.away_limit_hours)},
       {"client-output-buffer-limit",
        "normal " + unsent + " 0 0 slave 0 0 0 pubsub " + unsent + " 0 0"},

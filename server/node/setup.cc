@@ -97,6 +97,8 @@ replica::Config replica_config(const Config& config, const Sockets& sockets,
   static_cast<replica::RunningSettings&>(out) = running_settings(config);
   out.cluster = config.cluster;
   out.name = config.name;
+  out.zone = config.zone;
+  out.compresses_zones = config.compresses_zones;
   if (sockets.peer) {
     out.peer_address = net::to_string(config.advertise.value_or(sockets.peer->address()));
   }

@@ -37,9 +37,11 @@ struct RowsFetched {  // a RowFetch has ended, even if a read has failed
 struct TimerFired {};
 struct StopRequested {};  // refuse new work, say goodbye to peers
 
+struct TickRequested {};  // the shell has work that it continues at the end of a tick
 using Input = std::variant<ClientRequest, ClientGone, PeerConnected, DialFailed, PeerClosed,
-                           PeerReceived, PeerHeard, LogSynced, CheckpointAdvanced, CheckpointDone,
-                           SnapshotJobDone, StateJobDone, RowsFetched, TimerFired, StopRequested>;
+                           PeerReceived, PeerHeard, PeerCompressed, LogSynced, CheckpointAdvanced,
+                           CheckpointDone, SnapshotJobDone, StateJobDone, RowsFetched, TimerFired,
+                           TickRequested, StopRequested>;
 
 // ---------------------------------------------------------------- effects
 

@@ -49,6 +49,7 @@ struct DataView {
 
 // Figures for health, status and metrics.
 struct View {
+  std::string zone;  // empty: none
   bool ready = false;
   bool ready_for_reads = false;  // also with a disk that takes no writes
   Fitness fitness = Fitness::not_serving;

@@ -160,6 +160,7 @@ class Replica::Impl {
   void on(const PeerClosed& input, Now now) { replicator_.connections().closed(input, now); }
   void on(PeerReceived&& input, Now now);
   void on(PeerHeard input, Now now) { replicator_.connections().heard(input, now); }
+  void on(const PeerCompressed& input, Now) { replicator_.connections().compressed(input); }
   void on(LogSynced input, Now now) {
     group_->synced(input.position);
     consensus_.synced(input.position);
@@ -172,6 +173,7 @@ class Replica::Impl {
   void on(StateJobDone done, Now now) { transfer_.job_done(std::move(done), now); }
   void on(RowsFetched fetched, Now now);
   void on(TimerFired, Now) {}
+  void on(TickRequested, Now) { pending_.want_tick(); }
   void on(StopRequested, Now now);
 
   // -- requests of the native protocol --

@@ -219,6 +219,7 @@ void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* memb
   json.key("name").value(peer.name);
   json.key("node").value(std::to_string(peer.node));
   json.key("peer").value(peer.address);
+  json.key("zone").value(peer.zone);
   json.key("client").value(member != nullptr ? member->client_address : "");
   json.key("state").value(peer.cut ? "cut" : peer.connected ? "up" : "down");
   json.key("fitness").value(name_of(peer.fitness));
@@ -229,6 +230,9 @@ void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* memb
   json.key("log_bytes").value(peer.log_bytes);
   json.key("below_log").value(peer.below_log);
   json.key("residue_bytes").value(peer.tombstone_bytes);
+  json.key("compressed").value(peer.is_compressed);
+  json.key("bytes_before_compression").value(peer.bytes_before_compression);
+  json.key("bytes_after_compression").value(peer.bytes_after_compression);
   if (peer.heard) {
     json.key("last_heard_ms").value(peer.heard->ms_ago);
     json.key("clock_skew_ms").value(peer.heard->clock_skew_ms);
@@ -344,6 +348,7 @@ View Replica::Impl::view(Now now) const {
 View Replica::Impl::figures(Now now) const {
   View view;
   view.node = node_;
+  view.zone = config_.zone;
   view.fitness = fitness_.own(now);
   view.origin = group_->self();
   view.applied = group_->applied();
@@ -580,6 +585,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("cluster").value(config_.cluster);
   json.key("name").value(config_.name);
   json.key("node").value(std::to_string(node_));
+  json.key("zone").value(config_.zone);
   json.key("client").value(config_.client_address);
   json.key("peer").value(config_.peer_address);
   json.key("redis").value(config_.resp_address);

@@ -61,6 +61,7 @@ struct Options {
   bool allow_debug = false;  // DEBUG is for tests
   bool as_cluster = false;   // answers as a Redis Cluster even without shards
   std::string cluster_name = "starling";
+  std::string zone;                   // empty: none
   std::string member_address;         // under which the members name this node to clients
   std::string advertised_address;     // for clients; empty: the address that they have used
   std::size_t max_long_commands = 4;  // at a time; more of them wait

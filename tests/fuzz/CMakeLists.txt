@@ -2,6 +2,7 @@
 # in corpus/TARGET/.
 add_custom_target(fuzz_programs)
 starling_fuzz(fuzz_frame SOURCES fuzz_frame.cc DEPS starling_wire)
+starling_fuzz(fuzz_link_compression SOURCES fuzz_link_compression.cc DEPS starling_link_compression)
 starling_fuzz(fuzz_peer_codec SOURCES fuzz_peer_codec.cc DEPS starling_wire)
 starling_fuzz(fuzz_client_codec SOURCES fuzz_client_codec.cc DEPS starling_wire)
 starling_fuzz(fuzz_resp_reply SOURCES fuzz_resp_reply.cc DEPS starling_wire)

@@ -544,6 +544,14 @@ constexpr auto all = std::to_array<Mutant>({
     Mutant{"leader_just_stops", "a leader stops without handing over", "stopping_leader", 0},
     Mutant{"voter_forgotten", "members forget a voter that they do not reach",
            "voters_behind_a_partition", 0},
+    // zones
+    Mutant{"one_side_compresses", "a node compresses for a peer that does not want it",
+           "links_that_compress", 0},
+    Mutant{"message_overtakes_writes", "a published message leaves before gathered writes",
+           "gathered_writes", 0},
+    Mutant{"first_member_is_source", "a new node does not wait for members of its own zone",
+           "join_through_other_zone", 0},
+    Mutant{"zone_ignored", "a node pulls from any zone", "backlog_of_dead_writer", 0},
     // shards
     Mutant{"shards_replicate", "nodes of different shards replicate", "relayed_part", 0},
     Mutant{"slots_taken", "a new shard claims slots that have an owner", "lost_shard", 0},

@@ -117,6 +117,7 @@ std::vector<std::pair<std::string, PeerMessage>> peer_messages() {
       {"usage", Usage{.bound = {.max_bytes = 1 << 20, .policy = 1, .since_ms = 1'790'000'000'000},
                       .uses = "one use.",
                       .received_bytes = 16}},
+      {"compressed", Compressed{}},
   };
 }
 
@@ -199,7 +200,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 32;  // lines of the next tests
+  constexpr std::size_t others = 35;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -274,6 +275,19 @@ TEST_CASE("the resources keep their positions, and earlier heartbeats have none"
         decode_peer(unhex(kept_as(name + ", before resources")).substr(frame_header_size));
     REQUIRE(earlier);
     CHECK_FALSE(std::get<Heartbeat>(*earlier).resources);
+    CHECK(hex(encode(*earlier)) == kept_as(name));
+  }
+}
+
+TEST_CASE("the zone keeps its position, and a Hello of 0.3.0 has none") {
+  Hello hello;
+  hello.zone = "eu";
+  hello.wants_zstd = true;
+  check(std::vector<std::pair<std::string, PeerMessage>>{{"hello with a zone", hello}});
+  for (const std::string name : {"hello", "hello of a shard"}) {
+    const auto earlier =
+        decode_peer(unhex(kept_as(name + ", before zones")).substr(frame_header_size));
+    REQUIRE(earlier);
     CHECK(hex(encode(*earlier)) == kept_as(name));
   }
 }

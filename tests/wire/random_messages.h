@@ -124,6 +124,8 @@ class RandomMessages {
     out.deadline_clock_ms = number();
     out.clocks = clocks();
     out.resp_address = text();
+    out.zone = text();
+    out.wants_zstd = maybe();
     return out;
   }
   std::vector<wire::ProcessClock> clocks() {
@@ -176,6 +178,7 @@ class RandomMessages {
   }
   wire::Strong fill(const wire::Strong&) { return {bytes()}; }
   wire::Guest fill(const wire::Guest&) { return {bytes()}; }
+  wire::Compressed fill(const wire::Compressed&) { return {}; }
   wire::Usage fill(const wire::Usage&) {
     return {{number(), static_cast<std::uint8_t>(number()), number()}, bytes(), number()};
   }

@@ -206,6 +206,10 @@ Expected<StatusView> parse_status(std::string_view json) {
       member.name = text(item, "name");
       member.node = text(item, "node");
       member.client = text(item, "client");
+      member.zone = text(item, "zone");
+      member.is_compressed = truth(item, "compressed");
+      member.bytes_before_compression = number(item, "bytes_before_compression", 0);
+      member.bytes_after_compression = number(item, "bytes_after_compression", 0);
       member.state = text(item, "state");
       member.fitness = text(item, "fitness");
       // Compare node ids, not names: the list may still have a replaced node with the same name.
@@ -237,6 +241,7 @@ Expected<StatusView> parse_status(std::string_view json) {
     self.name = view.name;
     self.node = view.node;
     self.client = text(document, "client");
+    self.zone = text(document, "zone");
     self.state = "up";
     self.fitness = text(document, "fitness");
     self.self = true;

@@ -19,6 +19,7 @@ struct MemberView {
   std::string name;
   std::string node;
   std::string client;
+  std::string zone;     // empty: none, or unknown
   std::string state;    // up, down, cut, left
   std::string fitness;  // see wire/shard/fitness.h; empty if the asked node is older than 0.4.0
   bool self = false;
@@ -28,9 +29,12 @@ struct MemberView {
   std::int64_t last_heard_ms = -1;
   std::string digest;
   bool converged = false;
-  bool has_format_4 = false;  // false, too, if it is unreachable
-  bool may_forget = false;    // it is down, and no other member hears it
-  bool slow = false;          // the asked node gets its answers too late and prefers other members
+  bool has_format_4 = false;   // false, too, if it is unreachable
+  bool may_forget = false;     // it is down, and no other member hears it
+  bool slow = false;           // the asked node gets its answers too late and prefers other members
+  bool is_compressed = false;  // the link from the asked node
+  std::int64_t bytes_before_compression = 0;
+  std::int64_t bytes_after_compression = 0;
 
   [[nodiscard]] bool reachable() const { return self || state == "up"; }
   [[nodiscard]] bool is_unreachable() const { return !reachable() && state != "left"; }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <future>
+#include <map>
 #include <thread>
 #include <utility>
 
@@ -89,6 +90,30 @@ std::string unfitness_of(const MemberView& member) {
              : "  " + styled(Style::warn, "(" + fitness + ")");
 }
 
+// For example "zone us: us1 (compressed); 9000 bytes were sent there as 2000 bytes".
+void print_zones(const StatusView& view) {
+  std::map<std::string, std::vector<const MemberView*>> zones;
+  for (const MemberView& member : view.members) {
+    if (!member.zone.empty()) {
+      zones[member.zone].push_back(&member);
+    }
+  }
+  for (const auto& [zone, members] : zones) {
+    std::vector<std::string> listed;
+    std::int64_t before = 0;
+    std::int64_t after = 0;
+    for (const MemberView* member : members) {
+      before += member->bytes_before_compression;
+      after += member->bytes_after_compression;
+      listed.push_back(member->name + (member->is_compressed ? " (compressed)" : ""));
+    }
+    std::ranges::sort(listed);
+    print_line(escaped(fmt::format(
+        "zone {}: {}{}", zone, fmt::join(listed, ", "),
+        before > 0 ? fmt::format("; {} bytes were sent there as {} bytes", before, after) : "")));
+  }
+}
+
 // Follows a status that was printed without digests.
 void print_late_digests(const StatusView& view) {
   print_line("");
@@ -127,6 +152,7 @@ void print_status(const StatusView& view, bool wants_digests) {
   if (view.strong) {
     print_line("leader of strong keys: " + leader_line(*view.strong));
   }
+  print_zones(view);
   std::size_t name_width = 6;
   std::size_t client_width = 6;
   for (const MemberView& member : view.members) {

@@ -8,6 +8,9 @@ No pod has --slots: after the loss of its volume it would claim slots that may h
 {{- $values := $root.Values -}}
 - --data=/var/lib/starling/data
 - --name={{ include "starling.member" (list "$(POD_NAME)" $values) }}
+{{- if and $values.region (not (hasKey ($values.flags | default dict) "zone")) }}
+- --zone={{ $values.region }}
+{{- end }}
 - --client=0.0.0.0:7001
 - --peer=0.0.0.0:7002
 - --resp=0.0.0.0:6380

@@ -25,8 +25,11 @@ function shardOf(shard) {
 
 // `members` and `links` are those of this node's shard.
 export function clusterOf(health) {
-  const self = { name: health.name, node: health.node, isSelf: true, connected: true, fitness: health.fitness, lag_seconds: health.lag_seconds, load: health.load };
-  const peers = health.peers.toSorted(byName).map((peer) => ({ ...peer }));
+  const self = { name: health.name, node: health.node, zone: health.zone, isSelf: true, connected: true, fitness: health.fitness, lag_seconds: health.lag_seconds, load: health.load };
+  // Members of one zone are neighbours, and those of this node's zone come first.
+  const zoneRank = ({ zone }) => (zone === health.zone ? '' : `+${zone}`);
+  const byZone = (one, other) => zoneRank(one).localeCompare(zoneRank(other)) || byName(one, other);
+  const peers = health.peers.toSorted(byZone).map((peer) => ({ ...peer }));
   const members = [self, ...peers];
   for (const member of members) {
     // A node that has lost its directory returns as a new member of the same name.

@@ -23,6 +23,7 @@ function placeOf(at, total) {
 
 export function showMap({ members, links }) {
   const names = members.map((member) => member.name);
+  const zones = members.map((member) => member.zone);
   const places = new Map(members.map((member, at) => [member, placeOf(at, members.length)]));
   const radius = members.length > 8 ? 10 : 17;
   const describe = ({ ends, state }) => `${labelsOf(ends).join(' – ')}: ${words[state]}`;
@@ -33,7 +34,7 @@ export function showMap({ members, links }) {
   const nodes = members.flatMap((member) => {
     const { x, y } = places.get(member);
     const [nameY, roleY] = y < 130 ? [y - radius - 8, y - radius - 25] : [y + radius + 19, y + radius + 35];
-    const roles = [member.isSelf && 'this node', member.isLeader && 'leader', member.isReplaced && 'replaced'].filter(Boolean);
+    const roles = [member.zone && short(member.zone, zones), member.isSelf && 'this node', member.isLeader && 'leader', member.isReplaced && 'replaced'].filter(Boolean);
     return [
       make('circle', { class: member.tone + (member.isSelf ? ' self' : ''), cx: x, cy: y, r: radius }, make('title', {}, member.label)),
       make('text', { class: 'name', x, y: nameY }, short(member.name, names)),

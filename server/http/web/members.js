@@ -12,6 +12,10 @@ function stateOf(member) {
   return [badge(member.tone, member.cut ? 'cut on purpose' : 'unreachable'), role, small(heard)];
 }
 
+function zoneOf({ zone, compressed, bytes_before_compression: before, bytes_after_compression: after }) {
+  return Boolean(zone) && small(`zone ${zone}${compressed ? `, ${size(before)} sent as ${size(after)}` : ''}`);
+}
+
 function missingLinksOf(member, links) {
   const others = (...states) => labelsOf(links.filter(({ ends, state }) => ends.includes(member) && states.includes(state))
     .map(({ ends }) => ends.find((end) => end !== member)));
@@ -38,7 +42,7 @@ export function showMembers({ members, links, removed }) {
   showRows('#resources', members.map((member) => [make('b', {}, member.label), ...resourcesOf(member)]));
   showNote('#members', removed.map(({ name, at }) => `${name} was removed at ${dateAndTime(at)}.`).join(' '));
   showRows('#members', members.map((member) => [
-    [make('b', {}, member.label), small(member.isSelf ? 'this node' : member.address)],
+    [make('b', {}, member.label), small(member.isSelf ? 'this node' : member.address), zoneOf(member)],
     stateOf(member), missingLinksOf(member, links), lagOf(member), ...roundTripAndClock(member), digestOf(member),
   ]));
 }

@@ -39,6 +39,8 @@ struct Config : RunningSettings {
   std::string client_address;  // the address for clients
   std::string resp_address;    // the address for Redis clients; empty: none
   std::vector<std::string> join;
+  std::string zone;  // empty: none
+  bool compresses_zones = false;
   // A new directory with a `shard` serves no keys without a claim. Without `join`, it claims
   // `slots`.
   std::string shard;

@@ -73,6 +73,13 @@ void Connections::heard(PeerHeard input, Now now) {
   }
 }
 
+void Connections::compressed(const PeerCompressed& input) {
+  if (const auto it = links_.find(input.connection); it != links_.end()) {
+    it->second.outflow.plain_bytes += input.plain_bytes;
+    it->second.outflow.compressed_bytes += input.compressed_bytes;
+  }
+}
+
 void Connections::end(Link& link, wire::Goodbye::Reason reason, std::string detail, Now now) {
   ++goodbyes_[static_cast<std::size_t>(reason)];
   outbox_.send(link.connection, wire::Goodbye{reason, std::move(detail)});
@@ -198,9 +205,12 @@ LinkTable::Iterator Connections::remove_link(LinkTable::Iterator it) {
         past.last_heard_us) {  // of two links the older one may end later
       past.last_heard_us = link.timing.last_heard_us;
       past.clock_skew_ms = link.timing.clock_skew_ms;
+      past.zone = link.zone;
     }
     past.sent_bytes += link.outflow.sent_bytes;
     past.received_bytes += link.inflow.received_bytes;
+    past.plain_bytes += link.outflow.plain_bytes;
+    past.compressed_bytes += link.outflow.compressed_bytes;
   }
   channels_.lost(link.connection);
   const std::uint64_t node = link.node;

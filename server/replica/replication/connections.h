@@ -33,6 +33,9 @@ class Connections {
     std::int64_t clock_skew_ms = 0;
     std::uint64_t sent_bytes = 0;
     std::uint64_t received_bytes = 0;
+    std::uint64_t plain_bytes = 0;
+    std::uint64_t compressed_bytes = 0;
+    std::string zone;
   };
 
   Connections(const Config& config, const OwnStatus& own, LinkTable& links, PeerOutbox& outbox,
@@ -43,6 +46,7 @@ class Connections {
   [[nodiscard]] Link* open(const PeerConnected& input, Now now);
   void closed(const PeerClosed& input, Now now);
   void heard(PeerHeard input, Now now);
+  void compressed(const PeerCompressed& input);
   // Sends a Goodbye and closes the link.
   void end(Link& link, wire::Goodbye::Reason reason, std::string detail, Now now);
   // Closes the link without a Goodbye, and dials again after the backoff.

@@ -58,6 +58,8 @@ void Handshake::send_hello(Link& link, Now now) {
   hello.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   hello.clocks = group_.deadline_clocks().to_send(now);
   hello.resp_address = config_.resp_address;
+  hello.zone = config_.zone;
+  hello.wants_zstd = config_.compresses_zones;
   hello.predecessors = membership_.predecessors();
   outbox_.send(link.connection, std::move(hello));
 }
@@ -90,6 +92,7 @@ void Handshake::on_hello(Link& link, const wire::Hello& message, Now now) {
   link.shard = message.shard;
   link.inflow.floor = message.floor;
   link.resp_address = message.resp_address;
+  note_zone(link, message);
   clocks_.note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, 0}, now);
   if (membership_.has_our_members(link)) {
     membership_.learn(message.members);
@@ -122,6 +125,18 @@ void Handshake::on_hello(Link& link, const wire::Hello& message, Now now) {
     outbox_.report(Severity::error, PeerAdmission::identity_conflict(link, *later));
   }
   drop_duplicates(link, now);
+}
+
+// Both sides come to the same decision about compression (R6.5).
+void Handshake::note_zone(Link& link, const wire::Hello& message) {
+  const bool both_have_zones = !config_.zone.empty() && !message.zone.empty();
+  link.zone = message.zone;
+  link.is_in_own_zone = both_have_zones && message.zone == config_.zone;
+  link.is_compressed = both_have_zones && !link.is_in_own_zone && config_.compresses_zones &&
+                       (message.wants_zstd || mutant("one_side_compresses"));
+  if (link.is_compressed) {
+    outbox_.send(link.connection, wire::Compressed{});
+  }
 }
 
 void Handshake::on_goodbye(Link& link, const wire::Goodbye& message, Now now) {

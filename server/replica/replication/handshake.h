@@ -38,6 +38,7 @@ class Handshake {
   void on_goodbye(Link& link, const wire::Goodbye& message, Now now);
 
  private:
+  void note_zone(Link& link, const wire::Hello& message);
   // Closes duplicate connections to one process. Both sides keep the same one.
   void drop_duplicates(Link& link, Now now);
 

@@ -45,6 +45,8 @@ struct Link {
     PushPace pace;
     std::uint64_t sent_bytes = 0;
     std::uint64_t acknowledged_bytes = 0;
+    std::uint64_t plain_bytes = 0;  // of all messages that the shell has compressed
+    std::uint64_t compressed_bytes = 0;
     std::uint64_t credit = 0;
     std::uint64_t next_bytes = 0;  // size of the next run, if the credit was too small for it
     // The cursor behind which the log no longer has entries. The peer pulls them and gets a
@@ -104,12 +106,15 @@ struct Link {
   std::optional<wire::Hello> offer;
   bool greeted = false;  // the Hello of the peer was accepted
   bool has_heartbeat = false;
+  bool is_in_own_zone = false;  // false, too, if a side has no zone
+  bool is_compressed = false;
 
   // The peer, as it has last reported.
   std::uint64_t node = 0;
   std::string name;
   Origin origin;
   std::string resp_address;
+  std::string zone;
   bool ready = false;
   Features features;
   wire::ShardTag shard;

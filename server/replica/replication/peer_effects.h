@@ -34,6 +34,12 @@ struct PeerReceived {
 struct PeerHeard {  // a part of a large message has arrived
   ConnectionId connection = 0;
 };
+// The bytes that a connection has compressed since its last report.
+struct PeerCompressed {
+  ConnectionId connection = 0;
+  std::uint64_t plain_bytes = 0;
+  std::uint64_t compressed_bytes = 0;
+};
 
 struct Send {
   ConnectionId connection = 0;

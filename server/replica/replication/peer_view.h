@@ -28,6 +28,7 @@ struct PeerView {
   std::uint64_t node = 0;
   std::string name;
   std::string address;
+  std::string zone;          // empty: it has none, or has not been connected since the start
   std::string resp_address;  // for Redis clients; empty: there is none, or the member is away
   bool ready = false;        // serves clients
   Fitness fitness = Fitness::not_serving;
@@ -52,6 +53,10 @@ struct PeerView {
   std::uint64_t bytes_sent = 0;
   std::uint64_t bytes_received = 0;
   std::uint64_t bytes_under_way = 0;  // sent and not acknowledged yet
+  bool is_compressed = false;         // its present link
+  // All messages to it over compressed links, since this process started.
+  std::uint64_t bytes_before_compression = 0;
+  std::uint64_t bytes_after_compression = 0;
   // Bytes of log after the entries that the member has on its disk. They are kept while it is away.
   std::uint64_t log_bytes = 0;
   bool below_log = false;  // the log lacks entries for it: it gets a state transfer

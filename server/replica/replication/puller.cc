@@ -1,6 +1,7 @@
 #include "server/replica/replication/puller.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -8,14 +9,23 @@
 #include "crdt/mutants.h"
 
 namespace starling::replica {
+namespace {
+
+bool is_near_source(const Link* link) {
+  return link->is_in_own_zone && link->ready && !mutant("zone_ignored");
+}
+
+}  // namespace
 
 Puller::Puller(Group& group, const Config& config, const OwnStatus& own, LinkTable& links,
-               PeerOutbox& outbox, Sealer& sealer, PeerAdmission& admission)
+               PeerOutbox& outbox, const Membership& membership, Sealer& sealer,
+               PeerAdmission& admission)
     : group_(group),
       config_(config),
       own_(own),
       links_(links),
       outbox_(outbox),
+      membership_(membership),
       sealer_(sealer),
       admission_(admission) {}
 
@@ -43,6 +53,9 @@ void Puller::on_push(Link& link, wire::Push& message, Now now) {
   }
   if (!group_.has_room(message.run.entries.size())) {
     return;  // pulled again once the disk has space (R2.4)
+  }
+  if (awaits_own_zone(now)) {
+    return;  // a node with entries could no longer copy a whole state
   }
   const Admitted admitted = group_.admit(std::move(message.run), group_.stamp_ms(now));
   if (admitted.admission == Admission::stalled) {
@@ -90,7 +103,7 @@ void Puller::on_pull_nack(Link& link, const wire::PullNack& message, Now now) {
 // first. Most missing entries are already on their way. So the search runs no more often than
 // `pull_pause_us`, the shortest time after which anything is pulled.
 void Puller::pull_missing(Now now) {
-  if (mutant("no_pull") || own_.is_full || !group_.has_room(0)) {
+  if (mutant("no_pull") || own_.is_full || !group_.has_room(0) || awaits_own_zone(now)) {
     state_sources_.clear();
     return;  // new entries would be dropped
   }
@@ -138,6 +151,25 @@ std::vector<std::string> Puller::stalls() const {
     }
   }
   return found;
+}
+
+// True while a new node with a zone gives the other members time to connect, because it has met
+// data only in other zones (R6.5).
+bool Puller::awaits_own_zone(Now now) {
+  constexpr std::uint64_t timeout_us = 2 * second_us;
+  if (config_.zone.empty() || own_.is_ready || !group_.applied().empty() ||
+      mutant("first_member_is_source")) {
+    return false;
+  }
+  const std::vector<const Link*> peers = links_.greeted();
+  if (std::ranges::all_of(peers, &VersionVector::empty, &Link::applied) ||
+      std::ranges::any_of(peers, is_near_source) || membership_.all_members_are_linked()) {
+    return false;
+  }
+  zone_wait_end_us_ = zone_wait_end_us_.value_or(now.monotonic_us + timeout_us);
+  const bool waits = now.monotonic_us < *zone_wait_end_us_;
+  outbox_.wake_at(waits ? *zone_wait_end_us_ : UINT64_MAX);
+  return waits;
 }
 
 Puller::Offers Puller::find_offers(Now now) {
@@ -315,8 +347,8 @@ bool Puller::can_use_more(const Origin& origin, const PullState& pull) const {
              : group_.applied().at(origin) != pull.last_applied;
 }
 
-// Asks a peer that answers in time, if there is one. The other peers cost no time then: one that is
-// due for a probe gets the same pull in addition.
+// Asks a peer that answers in time, if there is one, and first one of the own zone. The other peers
+// cost no time then: one that is due for a probe gets the same pull in addition.
 void Puller::ask(const Origin& origin, PullState& pull, const std::vector<Link*>& links, Now now) {
   const std::uint64_t n = group_.applied().at(origin);
   const auto send_pull = [&](Link& link) {
@@ -329,6 +361,9 @@ void Puller::ask(const Origin& origin, PullState& pull, const std::vector<Link*>
   std::vector<Link*> quick = links;
   if (!mutant("breaker_ignored")) {
     std::erase_if(quick, [](Link* link) { return !link->inflow.breaker.is_closed(); });
+  }
+  if (!pull.must_retry && std::ranges::any_of(quick, is_near_source)) {
+    std::erase_if(quick, std::not_fn(is_near_source));
   }
   const std::vector<Link*>& candidates = quick.empty() ? links : quick;
   Link& chosen = *candidates[pull.next_peer++ % candidates.size()];
@@ -356,7 +391,7 @@ void Puller::has_answered(Link& link, const Origin& origin, Now now) {
 void Puller::note_state_sources(const std::vector<Link*>& links) {
   std::vector<const Link*> sources(links.begin(), links.end());
   std::ranges::stable_sort(sources, std::ranges::greater(), [&](const Link* link) {
-    return missing_ops(link->applied, group_.applied());
+    return std::pair(is_near_source(link), missing_ops(link->applied, group_.applied()));
   });
   state_sources_.clear();
   for (const Link* link : sources) {

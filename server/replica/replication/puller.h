@@ -4,12 +4,14 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "server/replica/base/config.h"
 #include "server/replica/replication/link.h"
+#include "server/replica/replication/members/membership.h"
 #include "server/replica/replication/members/peer_admission.h"
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/replication/seals/sealer.h"
@@ -24,15 +26,17 @@ namespace starling::replica {
 class Puller {
  public:
   Puller(Group& group, const Config& config, const OwnStatus& own, LinkTable& links,
-         PeerOutbox& outbox, Sealer& sealer, PeerAdmission& admission);
+         PeerOutbox& outbox, const Membership& membership, Sealer& sealer,
+         PeerAdmission& admission);
 
   void on_push(Link& link, wire::Push& message, Now now);
   void on_pull_nack(Link& link, const wire::PullNack& message, Now now);
   void pull_missing(Now now);
   // Entries that a connected peer has and that this node does not accept, as sentences for people.
   [[nodiscard]] std::vector<std::string> stalls() const;
-  // Connected nodes that have entries which this node lacks and no log can supply. The node with
-  // the most such entries comes first. Empty while some log may still have them.
+  // Connected nodes that have entries which this node lacks and no log can supply. Ready nodes of
+  // the own zone come first, then those with the most such entries. Empty while some log may still
+  // have them.
   [[nodiscard]] const std::vector<std::uint64_t>& state_sources() const { return state_sources_; }
 
  private:
@@ -59,6 +63,7 @@ class Puller {
   // bring it.
   [[nodiscard]] std::uint64_t pull_pause_us() const { return heartbeat_us(config_) / 10; }
   [[nodiscard]] std::uint64_t pull_timeout_us() const { return 4 * heartbeat_us(config_); }
+  [[nodiscard]] bool awaits_own_zone(Now now);
   [[nodiscard]] Offers find_offers(Now now);
   void skip_waiting_origins(Sources& sources);
   // Links to peers that have ops which no log can supply, because their origins were sealed before
@@ -79,12 +84,14 @@ class Puller {
   const OwnStatus& own_;
   LinkTable& links_;
   PeerOutbox& outbox_;
+  const Membership& membership_;
   Sealer& sealer_;
   PeerAdmission& admission_;
 
   std::map<Origin, PullState> pulls_;
   std::size_t pull_round_ = 0;  // decides which origin is pulled first
   std::uint64_t next_search_us_ = 0;
+  std::optional<std::uint64_t> zone_wait_end_us_;  // set when a new node first meets data
   std::vector<std::uint64_t> state_sources_;
 };
 

@@ -14,14 +14,19 @@ class PushPace {
  public:
   // True if so many ops should wait for more.
   [[nodiscard]] bool gathers(std::uint64_t ops, std::uint64_t now_us) const {
-    return ops < max_ops && now_us < pushed_us_ + (is_steady() ? steady_gather_us : gather_us);
+    return (ops < max_ops && now_us < pushed_us_ + (is_steady() ? steady_gather_us : gather_us)) ||
+           (ops < max_distant_ops && now_us < pushed_us_ + distant_gather_us_);
   }
   // The time for the timer.
   [[nodiscard]] std::uint64_t latest_push_us() const {
-    return pushed_us_ + (is_steady() ? pause_us : gather_us);
+    return pushed_us_ + std::max(is_steady() ? pause_us : gather_us, distant_gather_us_);
   }
   [[nodiscard]] bool is_steady() const { return close_pushes_ == steady_pushes; }
 
+  // For a link between zones, where bytes cost more than a short delay (R6.5).
+  void set_round_trip(std::uint64_t round_trip_us) {
+    distant_gather_us_ = std::min(round_trip_us / 8, max_distant_gather_us);
+  }
   void pushed(std::uint64_t ops, std::uint64_t now_us) {
     const bool is_close = ops >= min_steady_ops && now_us < pushed_us_ + pause_us;
     close_pushes_ = is_close ? std::min(close_pushes_ + 1, steady_pushes) : 0;
@@ -36,8 +41,11 @@ class PushPace {
   // A client that waits until a peer shows each write must not cause a steady flow.
   static constexpr std::uint64_t min_steady_ops = 3;
   static constexpr unsigned steady_pushes = 16;
+  static constexpr std::uint64_t max_distant_ops = 1024;
+  static constexpr std::uint64_t max_distant_gather_us = 5000;
 
   std::uint64_t pushed_us_ = 0;
+  std::uint64_t distant_gather_us_ = 0;
   unsigned close_pushes_ = 0;  // in a row
 };
 

@@ -64,7 +64,7 @@ void Pusher::wrote(Run own) {
   }
 }
 
-void Pusher::push_all(Now now) {
+void Pusher::push_all(bool publishes, Now now) {
   const std::uint64_t end = group_.applied().at(group_.self());
   const bool must_flush = std::exchange(must_flush_, false);
   if (must_flush) {
@@ -75,7 +75,12 @@ void Pusher::push_all(Now now) {
     if (!link.greeted) {
       continue;
     }
-    if (!must_flush && end > link.outflow.cursor &&
+    if (link.is_compressed) {
+      link.outflow.pace.set_round_trip(link.timing.round_trip.min_us().value_or(0));
+    }
+    const bool is_urgent =
+        must_flush || (publishes && link.is_compressed && !mutant("message_overtakes_writes"));
+    if (!is_urgent && end > link.outflow.cursor &&
         link.outflow.pace.gathers(end - link.outflow.cursor, now.monotonic_us)) {
       outbox_.wake_at(link.outflow.pace.latest_push_us());
     } else {

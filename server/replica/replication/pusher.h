@@ -25,7 +25,8 @@ class Pusher {
 
   // Takes the own entries of this tick, so that pushes need not read them from the log.
   void wrote(Run own);
-  void push_all(Now now);
+  // `publishes`: published messages follow in this tick, and must not overtake gathered writes.
+  void push_all(bool publishes, Now now);
   // Sends the own entries that have waited to share a message with later ones.
   void flush(Now now);
   // Sends entries of S to all members that have credit. The others pull them.

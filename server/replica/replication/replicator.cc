@@ -32,7 +32,7 @@ Replicator::Replicator(Group& group, const Config& config, std::uint64_t node, K
       heartbeats_(group_, config_, own_, links_, outbox_, members(), membership_, catch_up_,
                   channels_, clocks_, progress_, features_, join_),
       pusher_(group_, config_, own_, links_, outbox_, heartbeats_),
-      puller_(group_, config_, own_, links_, outbox_, sealer_, admission_),
+      puller_(group_, config_, own_, links_, outbox_, membership_, sealer_, admission_),
       usage_(group_, links_, outbox_) {}
 
 void Replicator::connected(const PeerConnected& input, Now now) {
@@ -109,7 +109,7 @@ const Link* Replicator::received(PeerReceived& input, Now now) {
     link.applied.join(answer->applied);  // newer than the last Ack
     link.inflow.may_offer = true;
     return &link;
-  } else {
+  } else if (!std::holds_alternative<wire::Compressed>(input.message)) {  // that is for the shell
     return &link;
   }
   return nullptr;
@@ -147,7 +147,7 @@ void Replicator::collect(PeerEffects& effects, bool ready, Now now) {
     // A peer's client that reads a write and then publishes reaches a client that has subscribed
     // before that write. And a subscriber that is notified of a write can nearly always read it.
     channels_.send_changes(outbox_.sends());
-    pusher_.push_all(now);
+    pusher_.push_all(channels_.any_waits(), now);
     channels_.send_messages(outbox_.sends(), now.monotonic_us);
     channels_.forget_recent(now.monotonic_us);
     puller_.pull_missing(now);
@@ -211,6 +211,9 @@ std::vector<PeerView> Replicator::views(Now now) const {
       view.heard = {(now.monotonic_us - past->last_heard_us) / 1000, past->clock_skew_ms};
       view.bytes_sent = past->sent_bytes;
       view.bytes_received = past->received_bytes;
+      view.bytes_before_compression = past->plain_bytes;
+      view.bytes_after_compression = past->compressed_bytes;
+      view.zone = past->zone;
     }
     for (const auto& [connection, link] : links_) {
       if (link.greeted && link.node == member.node) {
@@ -229,6 +232,10 @@ std::vector<PeerView> Replicator::views(Now now) const {
         view.bytes_sent += link.outflow.sent_bytes;
         view.bytes_received += link.inflow.received_bytes;
         view.bytes_under_way = link.in_flight();
+        view.zone = link.zone;
+        view.is_compressed = link.is_compressed;
+        view.bytes_before_compression += link.outflow.plain_bytes;
+        view.bytes_after_compression += link.outflow.compressed_bytes;
         view.round_trip_us = link.timing.round_trip.min_us();
       }
     }

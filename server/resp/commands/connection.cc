@@ -101,7 +101,8 @@ void auth(Call& call) {
 }
 
 void describe_server(Call& call) {
-  call.reply.map(7);
+  const std::string& zone = call.server.options().zone;
+  call.reply.map(zone.empty() ? 7 : 8);
   call.reply.bulk("server");
   call.reply.bulk("redis");
   call.reply.bulk("version");
@@ -116,6 +117,10 @@ void describe_server(Call& call) {
   call.reply.bulk("master");  // every node takes writes
   call.reply.bulk("modules");
   call.reply.array(0);
+  if (!zone.empty()) {
+    call.reply.bulk("availability_zone");
+    call.reply.bulk(zone);
+  }
 }
 
 // All arguments are checked before any of them takes effect.

@@ -100,6 +100,7 @@ void server_section(Report& out) {
     out.line("known_services", services);
   }
   out.line("io_threads_active", out.facts.io_threads > 0 ? 1 : 0);
+  out.line("availability_zone", out.server.options().zone);
   out.line("hz", 10);
   out.line("configured_hz", 10);
   out.line("lru_clock", out.now.unix_ms / 1000 % (1u << 24));

@@ -1,6 +1,10 @@
+#include <random>
+
 #include <doctest/doctest.h>
 
+#include "common/text/hex.h"
 #include "server/net/client_listener.h"
+#include "server/net/link_compression.h"
 #include "server/net/peer_listener.h"
 #include "tests/server/support/fakes.h"
 
@@ -493,6 +497,158 @@ TEST_CASE("last words leave before the core's close does") {
   remote->handler->ended();
   CHECK(bench.core.of<replica::PeerClosed>().empty());  // the core has closed the connection itself
   CHECK(bench.listener.empty());
+}
+
+// The plain frames of a peer that compresses.
+std::string hello_and_switch() {
+  wire::Hello hello;
+  hello.wants_zstd = true;
+  return wire::encode(wire::PeerMessage(hello)) +
+         wire::encode(wire::PeerMessage(wire::Compressed{}));
+}
+
+std::string compressed(std::string_view plain) {
+  std::string out;
+  REQUIRE(LinkCompressor().compress(plain, true, out));
+  return out;
+}
+
+std::string noise(std::size_t size) {
+  std::mt19937 random(1);
+  std::string bytes(size, '\0');
+  std::ranges::generate(bytes, [&] { return static_cast<char>(random()); });
+  return bytes;
+}
+
+// A connection on which the core can begin to compress.
+struct CompressionBench : PeerBench {
+  void accept_hello() {
+    listener.send({1, wire::Compressed{}});
+    listener.flush();
+  }
+  [[nodiscard]] std::size_t messages() const { return core.of<replica::PeerReceived>().size(); }
+  // The bytes behind our Compressed.
+  [[nodiscard]] std::string plain_output() const {
+    LinkDecompressor decompressor;
+    decompressor.feed(
+        remote->sent.substr(wire::encode(wire::PeerMessage(wire::Compressed{})).size()));
+    std::string plain;
+    for (auto part = decompressor.next(); !part.value().empty(); part = decompressor.next()) {
+      plain += *part;
+    }
+    return plain;
+  }
+
+  std::shared_ptr<Remote> remote = connects();
+};
+
+TEST_CASE("the switch to compression may fall anywhere within the bytes of a read") {
+  const wire::PeerMessage last = wire::Strong{"behind the switch"};
+  const std::string stream = hello_and_switch() + compressed(wire::encode(last));
+  for (std::size_t cut = 1; cut < stream.size(); ++cut) {
+    for (const bool is_accepted_first : {false, true}) {
+      CAPTURE(cut);
+      CompressionBench bench;
+      bench.remote->sends(stream.substr(0, cut));
+      if (is_accepted_first) {
+        bench.accept_hello();
+      }
+      bench.remote->sends(stream.substr(cut));
+      if (!is_accepted_first) {
+        bench.accept_hello();
+      }
+      REQUIRE(bench.messages() == 3);
+      CHECK(bench.core.of<replica::PeerReceived>().back()->message == last);
+      CHECK_FALSE(bench.remote->paused);
+    }
+  }
+}
+
+TEST_CASE("nothing is decompressed before the core has accepted a Hello") {
+  CompressionBench bench;
+  bench.remote->sends(hello_and_switch() + "no zstd");
+  bench.listener.flush();
+  CHECK(bench.remote->paused);
+  CHECK_FALSE(bench.remote->closed);
+  bench.accept_hello();
+  CHECK(bench.remote->closed);
+  CHECK(bench.rejections.count(Port::peer, Rejection::bad_frame) == 1);
+}
+
+TEST_CASE("a peer may switch to compression only once, and only after it has offered that") {
+  const std::string again = wire::encode(wire::PeerMessage(wire::Compressed{}));
+  for (const std::string& stream : {again, wire::encode(hello()) + again,
+                                    wire::encode(wire::PeerMessage(wire::Guest{})) + again,
+                                    hello_and_switch() + compressed(again)}) {
+    CompressionBench bench;
+    bench.accept_hello();
+    bench.remote->sends(stream);
+    CHECK(bench.rejections.count(Port::peer, Rejection::bad_message) == 1);
+  }
+}
+
+TEST_CASE("endless zeros, a larger window, an older format and an end of the stream are refused") {
+  using namespace std::string_literals;
+  for (const std::string& stream :
+       {compressed(std::string(8u << 20, '\0')), "\x28\xB5\x2F\xFD\x00\x40\x00\x00\x00"s,
+        "\x27\xB5\x2F\xFD\x00\x38\x00\x00\x00"s, "\x28\xB5\x2F\xFD\x00\x38\x01\x00\x00"s}) {
+    CompressionBench bench;
+    bench.accept_hello();
+    bench.remote->sends(hello_and_switch() + stream);
+    CHECK(bench.rejections.count(Port::peer, Rejection::bad_frame) == 1);
+  }
+}
+
+TEST_CASE("a tick decompresses one MiB of a link, and the socket waits meanwhile") {
+  CompressionBench bench;
+  bench.accept_hello();
+  const wire::PeerMessage large = wire::Strong{std::string(8u << 20, '\0')};
+  bench.remote->sends(hello_and_switch() + compressed(wire::encode(large)));
+  std::size_t ticks = 0;
+  for (; bench.messages() < 3 && ticks < 100; ++ticks) {
+    CHECK(bench.remote->paused);
+    CHECK(bench.core.of<replica::TickRequested>().size() > ticks);
+    bench.listener.flush();
+  }
+  CHECK(ticks == 9);
+  CHECK_FALSE(bench.remote->paused);
+}
+
+TEST_CASE("a peer is heard while a compressed block arrives slowly") {
+  CompressionBench bench;
+  bench.accept_hello();
+  bench.remote->sends(hello_and_switch());
+  const std::string letters = bytes_to_hex(noise(50'000));
+  const std::string block = compressed(wire::encode(wire::PeerMessage(wire::Strong{letters})));
+  constexpr std::size_t bytes_per_second = 8000;
+  for (std::size_t second = 0; second < 6; ++second) {
+    bench.core.clock_us += 1'000'000;
+    bench.remote->sends(block.substr(second * bytes_per_second, bytes_per_second));
+  }
+  CHECK(bench.messages() == 2);
+  CHECK(bench.core.of<replica::PeerHeard>().size() == 6);
+}
+
+TEST_CASE("a tick compresses 256 KiB of a link, and a link that closes sends the rest first") {
+  CompressionBench bench;
+  bench.accept_hello();
+  const wire::PeerMessage large = wire::Strong{std::string(1u << 20, 'x')};
+  bench.listener.send({1, large});
+  bench.listener.flush();
+  CHECK(bench.plain_output().size() == 256u << 10);
+  bench.listener.sweep();
+  CHECK(bench.counters.peer_buffered_bytes == wire::encode(large).size() - (256u << 10));
+  const auto reports = bench.core.of<replica::PeerCompressed>();
+  REQUIRE(reports.size() == 1);
+  CHECK(reports.front()->plain_bytes == 256u << 10);
+  CHECK(reports.front()->compressed_bytes < 1000);
+  bench.listener.close({1});
+  for (int tick = 0; tick < 4; ++tick) {
+    CHECK_FALSE(bench.remote->finished);
+    bench.listener.flush();
+  }
+  CHECK(bench.remote->finished);
+  CHECK((bench.plain_output() == wire::encode(large)));
 }
 
 TEST_CASE("a peer that never reads is closed before it costs much") {

@@ -1,5 +1,7 @@
 #include "server/replica/replication/push_pace.h"
 
+#include <utility>
+
 #include <doctest/doctest.h>
 
 namespace starling::replica {
@@ -30,6 +32,19 @@ TEST_CASE("writes that come one by one wait for half a millisecond at most") {
   const std::uint64_t last_us = flow(pace, 1);
   CHECK(pace.latest_push_us() == last_us + 500);
   CHECK_FALSE(pace.gathers(1, last_us + 500));
+}
+
+TEST_CASE("between zones writes wait for an eighth of the round trip, from 0.5 to 5 ms") {
+  for (const auto& [round_trip_us, wait_us] :
+       {std::pair{0U, 500U}, {1000U, 500U}, {16'000U, 2000U}, {200'000U, 5000U}}) {
+    PushPace pace;
+    pace.set_round_trip(round_trip_us);
+    const std::uint64_t last_us = flow(pace, 1);
+    CHECK(pace.latest_push_us() == last_us + wait_us);
+    CHECK(pace.gathers(1, last_us + wait_us - 1));
+    CHECK_FALSE(pace.gathers(1, last_us + wait_us));
+    CHECK_FALSE(pace.gathers(1024, last_us + 1));
+  }
 }
 
 }  // namespace

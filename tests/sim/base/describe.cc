@@ -9,9 +9,9 @@ namespace starling::sim {
 namespace {
 
 constexpr std::array message_names = {
-    "Hello",       "Push",          "Pull",        "PullNack", "Ack",       "Heartbeat",
-    "MemberFacts", "DigestRequest", "DigestReply", "Goodbye",  "StatePull", "StateRows",
-    "Interest",    "Messages",      "Closed",      "Strong",   "Guest",     "Usage"};
+    "Hello",         "Push",        "Pull",    "PullNack",  "Ack",       "Heartbeat", "MemberFacts",
+    "DigestRequest", "DigestReply", "Goodbye", "StatePull", "StateRows", "Interest",  "Messages",
+    "Closed",        "Strong",      "Guest",   "Usage",     "Compressed"};
 
 std::string short_text(const std::string& text) {
   constexpr std::size_t longest = 40;

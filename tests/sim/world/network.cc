@@ -10,7 +10,8 @@
 namespace starling::sim {
 
 std::uint64_t SimNetwork::travel_us(std::size_t from, std::size_t to) {
-  return random_.between(weather.delay_min_us, weather.delay_max_us) + slow_[from] + slow_[to];
+  return random_.between(weather.delay_min_us, weather.delay_max_us) + slow_[from] + slow_[to] +
+         (distances_.empty() ? 0 : distances_[{from, to}]);
 }
 
 // ---------------------------------------------------------------- connections

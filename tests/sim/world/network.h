@@ -65,6 +65,10 @@ class SimNetwork {
     return blocked_.contains({from, to});
   }
   void slow(std::size_t node, std::uint64_t delay_us) { slow_[node] = delay_us; }
+  // An additional delay between two nodes, in each direction.
+  void set_distance(std::size_t one, std::size_t other, std::uint64_t delay_us) {
+    distances_[{one, other}] = distances_[{other, one}] = delay_us;
+  }
   void reset_connections(std::size_t node);
   // Drops the messages for which the filter returns true, for scenarios.
   using Filter = std::function<bool(std::size_t from, std::size_t to, const wire::PeerMessage&)>;
@@ -131,6 +135,7 @@ class SimNetwork {
   std::deque<Connection> connections_;
   std::set<std::pair<std::size_t, std::size_t>> blocked_;
   std::map<std::size_t, std::uint64_t> slow_;
+  std::map<std::pair<std::size_t, std::size_t>, std::uint64_t> distances_;
   Filter filter_;
   std::uint64_t messages_ = 0;
   std::uint64_t bytes_ = 0;
