@@ -210,6 +210,7 @@ starling_library(starling_replica
     replica/strong/call_queue.cc
     replica/strong/consensus.cc
     replica/strong/forwarder.cc
+    replica/strong/leader_placement.cc
     replica/strong/links.cc
     replica/strong/rollback_check.cc
     replica/strong/strong_clock.cc

@@ -49,6 +49,8 @@ struct StrongFields {
   static auto of(Is<Ineligible> auto&) { return std::tie(); }
   static auto of(Is<VoterPosition> auto& x) { return std::tie(x.term, x.last_index); }
   static auto of(Is<VoterHistory> auto& x) { return std::tie(x.position, x.durable); }
+  static auto of(Is<RoundTrips::To> auto& x) { return std::tie(x.node, x.us); }
+  static auto of(Is<RoundTrips> auto& x) { return std::tie(x.members); }
   static auto of(Is<CallOptions> auto& x) { return std::tie(x.is_try, x.tracks_reads, x.remote); }
   static auto of(Is<RedisRequest> auto& x) {
     return std::tie(x.user, x.db, x.speaks_resp3, x.is_watching, x.is_transaction, x.commands);

@@ -52,6 +52,15 @@ struct VoterHistory {
   VersionVector durable;
 };
 
+// A voter sends this to the leader once a second, while the leader follows the callers (R10.12).
+struct RoundTrips {
+  struct To {
+    std::uint64_t node = 0;
+    std::uint64_t us = 0;
+  };
+  std::vector<To> members;  // the connected ones
+};
+
 // ---------------------------------------------------------------- requests for the leader
 
 using Words = std::vector<std::string>;
@@ -117,7 +126,7 @@ struct CallAnswer {
 };
 
 using Message = std::variant<RaftMessage, Announcement, Confirmation, Call, CallAnswer, Ineligible,
-                             VoterHistory>;
+                             VoterHistory, RoundTrips>;
 
 // ---------------------------------------------------------------- the mark
 
@@ -140,6 +149,7 @@ struct Mark {
   std::int64_t time_ms = 0;  // on the clock of S (R10.5)
   std::vector<Receipt> receipts = {};
   std::vector<RetryAnswer> retry_answers = {};
+  bool follows_callers = false;  // R10.12; each batch keeps the value of the one before it
 };
 
 // The messages that a batch publishes travel as receipts for process 0, which version 0.3.0
@@ -154,5 +164,8 @@ struct Mark {
   const auto& parts = receipt.answer->replies;
   return wire::Message{parts[0].bytes, parts[1].bytes, receipt.number == 1};
 }
+
+// Mark::follows_callers is also stored as a receipt for process 0, with this number and no answer.
+inline constexpr std::uint64_t follows_callers_receipt = 2;
 
 }  // namespace starling::strong

@@ -76,7 +76,9 @@ def check_without_voters(a):
 
 def check_bad_input(a):
     for words, code, message in [
-        ("promote", 2, "status, voters, add or remove"),
+        ("promote", 2, "status, voters, lead, add or remove"),
+        ("lead", 2, "one voter, or auto"),
+        ("lead a b", 2, "one voter, or auto"),
         ("voters", 2, "1, 3 or 5"),
         ("voters a b", 1, "1, 3 or 5"),
         ("voters a b b", 1, "named twice"),

@@ -84,6 +84,7 @@ starling_library(starling_simulator
     scenarios/shards.cc
     scenarios/splits.cc
     scenarios/zones.cc
+    scenarios/leaders.cc
   DEPS starling_echoes starling_replica starling_resp starling_strong starling_wire starling_memory_store)
 set_source_files_properties(scenarios/semantics_table.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_SEMANTICS="${PROJECT_SOURCE_DIR}/tests/semantics.txt")

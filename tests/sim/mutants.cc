@@ -544,6 +544,13 @@ constexpr auto all = std::to_array<Mutant>({
     Mutant{"leader_just_stops", "a leader stops without handing over", "stopping_leader", 0},
     Mutant{"voter_forgotten", "members forget a voter that they do not reach",
            "voters_behind_a_partition", 0},
+    Mutant{"leader_moves_for_small_share", "the leader moves for a gain below a fifth",
+           "day_in_three_regions", 0},
+    Mutant{"leader_moves_for_short_time", "the leader moves for a gain below 5 ms",
+           "day_in_three_regions", 0},
+    Mutant{"leader_follows_burst", "the leader moves after one window", "day_in_three_regions", 0},
+    Mutant{"leader_moves_again_at_once", "a new leader has no minimum tenure",
+           "day_in_three_regions", 0},
     // zones
     Mutant{"one_side_compresses", "a node compresses for a peer that does not want it",
            "links_that_compress", 0},

@@ -91,6 +91,7 @@ enum class CommandCode : std::uint16_t {
   raise_format = 102,  // -> ok: this node has disk format 4, and all members will follow
   // args = "voters", names…; number 1: accept the loss of the majority -> ok
   // args = "add" | "remove", database ("" for all), prefix -> integer: 1 if the rules have changed
+  // args = "lead", name | "follow" -> ok
   strong = 110,
   shard_routes = 120,  // -> bytes: the routes of all shards; there are none without shards
   // args = "init", name, slots ("" for all) | "split", name, new name, slots, members… |

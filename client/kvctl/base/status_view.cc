@@ -92,6 +92,7 @@ StrongView parse_strong(const Json& object) {
     rule.is_in_force = truth(item, "in_force");
   }
   add_texts(object, "problems", strong.problems);
+  strong.follows_callers = truth(object, "follows_callers");
   return strong;
 }
 
@@ -155,9 +156,10 @@ std::optional<std::string> StatusView::majority_digest() const {
 std::string leader_line(const StrongView& strong) {
   return strong.leader.empty()
              ? styled(Style::bad, "none, so strong keys are unavailable at this node")
-             : fmt::format("{}, term {}, commits take {:.1f} ms",
+             : fmt::format("{}, term {}, commits take {:.1f} ms{}",
                            styled(Style::bold, escaped(strong.leader)), strong.term,
-                           static_cast<double>(strong.commit_us) / 1000);
+                           static_cast<double>(strong.commit_us) / 1000,
+                           strong.follows_callers ? "; follows the callers" : "");
 }
 
 Expected<StatusView> parse_status(std::string_view json) {

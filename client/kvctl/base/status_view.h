@@ -55,6 +55,7 @@ struct StrongView {
   std::vector<std::pair<std::string, bool>> voters;  // the name, and whether it is connected
   std::vector<StrongRule> rules;
   std::vector<std::string> problems;
+  bool follows_callers = false;
 };
 // For a terminal: "b, term 3, commits take 1.2 ms".
 [[nodiscard]] std::string leader_line(const StrongView& strong);

@@ -85,9 +85,9 @@ std::vector<CommandSpec> cluster_commands() {
       {.name = "strong",
        .group = "Cluster",
        .summary = "make keys linearizable, for locks, IDs and job queues",
-       .positionals = {{.name = "status|voters|add|remove",
+       .positionals = {{.name = "status|voters|lead|add|remove",
                         .kind = ArgKind::word,
-                        .words = "status voters add remove"},
+                        .words = "status voters lead add remove"},
                        {.name = "NODE", .optional = true, .repeated = true}},
        .options = {{"--prefix", "TEXT", "the keys that begin so; in all databases without --db"},
                    {"--voters", "A,B,C", "for add: name these voters if there are none yet"},
@@ -95,12 +95,14 @@ std::vector<CommandSpec> cluster_commands() {
                    {"--accept-loss", "", "for voters: most of the old ones are lost for good"}},
        .details =
            "`voters` names the 1, 3 or 5 members of which a majority must have each strong "
-           "write; it also replaces them. `add` returns when its rule is in force, and needs "
+           "write; it also replaces them. `lead` makes a voter the leader, and `lead auto` lets "
+           "the leader follow the callers until a voter is named again. `add` returns when its "
+           "rule is in force, and needs "
            "every member. Existing keys keep their values, also after `remove`. `status` "
            "exits with 6 if it shows a warning or no leader. --accept-loss forgets the unreachable "
            "voters, with all writes that only they have. See docs/guide/strong-keys.md.",
        .examples = "kvctl strong voters a b c\nkvctl strong add --prefix bull:\n"
-                   "kvctl strong add --db 1\nkvctl strong status",
+                   "kvctl strong add --db 1\nkvctl strong lead b\nkvctl strong status",
        .run = run_strong,
        .takes_options_once = true,
        .scope = Scope::shard},

@@ -1,4 +1,4 @@
-// The command strong: voters, rules and their status.
+// The command strong: voters, rules, the leader and their status.
 #include <algorithm>
 #include <chrono>
 #include <ranges>
@@ -57,6 +57,7 @@ class StrongCommand {
     }
     const Step done = verb == "status"   ? show_status()
                       : verb == "voters" ? set_voters(names)
+                      : verb == "lead"   ? set_leader(names.front())
                       : verb == "add"    ? add_rule()
                                          : remove_rule();
     if (!done) {
@@ -82,10 +83,13 @@ class StrongCommand {
   [[nodiscard]] std::string misuse(const std::string& verb,
                                    const std::vector<std::string>& names) const {
     const bool has_rule = verb == "add" || verb == "remove";
-    if (!has_rule && verb != "status" && verb != "voters") {
-      return "the first argument is status, voters, add or remove";
+    if (!has_rule && verb != "status" && verb != "voters" && verb != "lead") {
+      return "the first argument is status, voters, lead, add or remove";
     }
-    if (names.empty() == (verb == "voters")) {
+    if (verb == "lead" && names.size() != 1) {
+      return "name one voter, or auto";
+    }
+    if (verb != "lead" && names.empty() == (verb == "voters")) {
       return names.empty() ? "name 1, 3 or 5 members" : "'" + names.front() + "' is not needed";
     }
     if (has_rule != (call_.has("--prefix") || (has_rule && call_.has("--db")))) {
@@ -175,6 +179,24 @@ class StrongCommand {
              (command.number == 0 || std::ranges::all_of(view.rules, &StrongRule::is_in_force));
     };
     return await(has_them, "the voters are named, but do not serve yet");
+  }
+
+  Step set_leader(const std::string& name) {
+    const bool follows = name == "auto";
+    Command command{.code = CommandCode::strong, .args = {"lead", name}};
+    if (follows) {
+      command.args = {"follow"};
+    }
+    if (const auto sent = send(command); !sent) {
+      Failure failure = failure_of(sent.error());
+      if (sent.error().message == "this is no command for strong keys") {  // the text of 0.3.0
+        failure.advice = "upgrade the leader to 0.4.0 or later";
+      }
+      return std::unexpected(std::move(failure));
+    }
+    end_ = std::min(end_, Clock::now() + session_.globals().timeout_or(12s));
+    return await([&](const StrongView& view) { return follows || view.leader == name; },
+                 follows ? "this node hears no leader" : name + " has not taken over");
   }
 
   Result<Value> send_rule(const std::string& verb) {

@@ -67,6 +67,8 @@ bool StrongState::read_mark(MemTable& memtable, const Origin& self) {
       // Messages first: during a replay `self` is empty, and may have the hash 0.
       if (auto message = strong::message_in(receipt)) {
         messages_.push_back(std::move(*message));
+      } else if (receipt.process == 0 && receipt.number == strong::follows_callers_receipt) {
+        mark->follows_callers = true;
       } else if (receipt.process == OriginHash()(self)) {
         receipts_.push_back(std::move(receipt));
       }

@@ -12,6 +12,7 @@
 #include "server/replica/base/splitmix.h"
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/seals/salvage.h"
+#include "server/replica/strong/consensus.h"
 
 namespace starling::replica {
 namespace {
@@ -206,7 +207,14 @@ wire::Result Administration::accept_loss(Voters voters, Now now) {
 
 // ---------------------------------------------------------------- at the leader
 
-wire::Result Administration::run_as_leader(const wire::Command& command) {
+wire::Result Administration::run_as_leader(const wire::Command& command, Now now) {
+  if (command.args.size() == 2 && command.args.front() == "lead") {
+    return choose_leader(command.args.back(), now);
+  }
+  if (command.args.size() == 1 && command.args.front() == "follow") {
+    batches_.set_follows_callers(true);
+    return wire::Ok{};
+  }
   if (!names_voters(command)) {
     return change_rules(command);
   }
@@ -218,6 +226,32 @@ wire::Result Administration::run_as_leader(const wire::Command& command) {
     settings.voters = std::move(*voters);
     batches_.change_settings(std::move(settings), /*renews=*/true);
   }
+  return wire::Ok{};
+}
+
+std::vector<std::uint64_t> Administration::possible_leaders() const {
+  Voters voters = consensus_.succession().successors();
+  std::erase_if(voters, [&](std::uint64_t node) {
+    const Link* const link = replicator_.link_to(node);
+    return link == nullptr || (link->standing && link->standing->fitness != Fitness::fit);
+  });
+  return voters;
+}
+
+wire::Result Administration::choose_leader(const std::string& name, Now now) {
+  const auto node = replicator_.membership().ready_member_named(name);
+  if (!node) {
+    return not_yet_possible(node.error().message);
+  }
+  if (!batches_.next_settings().is_voter(*node)) {
+    return invalid_settings(name + " is no voter; `kvctl strong status` lists the voters");
+  }
+  if (*node != group_.self().node && std::ranges::count(possible_leaders(), *node) == 0) {
+    return not_yet_possible(name + " cannot lead now, because it lacks writes or cannot store " +
+                            "them; run `kvctl doctor` there");
+  }
+  batches_.set_follows_callers(false);
+  consensus_.plan_handover(*node, now);
   return wire::Ok{};
 }
 

@@ -1,4 +1,4 @@
-// Changes the voters and the rules (R10.6, R10.8).
+// Changes the voters, the rules and the leader (R10.6, R10.8, R10.12).
 #pragma once
 
 #include <cstdint>
@@ -17,14 +17,21 @@ namespace starling::replica {
 // Runs on: main thread.
 class Administration {
  public:
-  Administration(Group& group, Replicator& replicator, Batches& batches, std::uint64_t seed)
-      : group_(group), replicator_(replicator), batches_(batches), seed_(seed) {}
+  Administration(Group& group, Replicator& replicator, Consensus& consensus, Batches& batches,
+                 std::uint64_t seed)
+      : group_(group),
+        replicator_(replicator),
+        consensus_(consensus),
+        batches_(batches),
+        seed_(seed) {}
 
   // Runs the commands that need no leader: the first voters, and those after a lost majority.
   // nullopt: forward it.
   [[nodiscard]] std::optional<wire::Result> run_here(const wire::Command& command, Now now);
   // Within a batch.
-  [[nodiscard]] wire::Result run_as_leader(const wire::Command& command);
+  [[nodiscard]] wire::Result run_as_leader(const wire::Command& command, Now now);
+  // The other voters that are connected, eligible and fit.
+  [[nodiscard]] std::vector<std::uint64_t> possible_leaders() const;
   // Names voters for the half of a split that has none (R11.8). Call it in each tick.
   void follow_split(Now now);
 
@@ -46,10 +53,12 @@ class Administration {
   [[nodiscard]] wire::Result begin_origin(strong::Settings settings, Now now);
   [[nodiscard]] wire::Result accept_loss(Voters voters, Now now);
   [[nodiscard]] wire::Result change_rules(const wire::Command& command);
+  [[nodiscard]] wire::Result choose_leader(const std::string& name, Now now);
   [[nodiscard]] bool is_confirmed() const;
 
   Group& group_;
   Replicator& replicator_;
+  Consensus& consensus_;
   Batches& batches_;
   std::uint64_t seed_;
   std::map<std::uint64_t, strong::Confirmation> confirmations_;  // by member

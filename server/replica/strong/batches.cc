@@ -106,6 +106,7 @@ void Batches::open(Now now) {
       group_.begin_transaction(origin, group_.stamp_ms(now), now_ms),
       Dot{origin, group_.applied().at(origin)}, group_.strong().settings_dot(),
       strong::Mark{leadership, now_ms + *clocks.strong_ahead_ms()});
+  open_->mark.follows_callers = group_.strong().mark().follows_callers;
   group_.clock().reach(open_->transaction.hlc());
   opened_us_ = now.monotonic_us;
   pending_.want_tick();
@@ -239,6 +240,9 @@ strong::Batch Batches::seal(OpenBatch& batch) {
       batch.settings->instance.n = batch.base.n + transaction.op_count() + 2;
     }
     transaction.assign(strong_settings_cell(), Payload(strong::encode(*batch.settings)));
+  }
+  if (batch.mark.follows_callers) {
+    batch.mark.receipts.push_back({0, strong::follows_callers_receipt, std::nullopt});
   }
   transaction.assign(strong_mark_cell(), Payload(strong::encode(batch.mark)));
   Entry entry;

@@ -56,6 +56,7 @@ class Batches {
   // The settings that hold after the open batch. `renews`: a new instance of Raft begins then.
   [[nodiscard]] const strong::Settings& next_settings() const;
   void change_settings(strong::Settings settings, bool renews);
+  void set_follows_callers(bool follows) { open_->mark.follows_callers = follows; }
 
   // A long command locks its keys, which would stop the batch before it from being applied. So it
   // keeps other requests out with this, and begins when `is_idle`.

@@ -209,6 +209,22 @@ void Consensus::hand_over(Now now) {
   }
 }
 
+// Requests wait during an attempt, which ends after an election timeout.
+void Consensus::plan_handover(std::uint64_t successor, Now now) {
+  successor_ = successor;
+  successor_until_us_ = now.monotonic_us + 2 * second_us;
+}
+
+// Raft lets the successor campaign only when it has the whole log.
+void Consensus::hand_over_as_planned(Now now) {
+  if (!leadership() || now.monotonic_us >= successor_until_us_) {
+    successor_ = 0;
+  } else if (!voter_->is_handing_over() &&
+             std::ranges::count(succession_.successors(), successor_) > 0) {
+    (void)voter_->hand_over(raft_ms(now), {&successor_, 1});
+  }
+}
+
 std::optional<strong::Leadership> Consensus::leadership() const {
   if (!voter_ || voter_->leader() != group_.self().node ||
       instance_ != group_.strong().settings()->instance) {

@@ -40,6 +40,10 @@ class Consensus {
 
   void synced(std::uint64_t position);
   void hand_over(Now now);
+  // Makes this voter the leader, once no batch is under way. Gives up after a few attempts.
+  void plan_handover(std::uint64_t successor, Now now);
+  // Call it in each tick in which no batch is open or proposed.
+  void hand_over_as_planned(Now now);
   [[nodiscard]] Succession& succession() { return succession_; }
 
   // Set while this node leads.
@@ -76,6 +80,8 @@ class Consensus {
   std::optional<strong::Voter> voter_;
   VoterLog log_;
   Succession succession_;
+  std::uint64_t successor_ = 0;
+  std::uint64_t successor_until_us_ = 0;
   std::optional<strong::VoterPosition> start_ = strong::VoterPosition{};
   std::string abstention_;
   std::uint64_t noticed_commit_ = 0;                    // a dot of S

@@ -28,8 +28,9 @@ StrongKeys::StrongKeys(const Parts& parts)
       removals_(parts.removals),
       forwarder_(group_, links_, pending_, config_.window()),
       calls_(group_, batches_, links_),
-      administration_(group_, replicator_, batches_, config_.random_seed),
-      rollback_check_(group_, replicator_, links_, pending_) {}
+      administration_(group_, replicator_, consensus_, batches_, config_.random_seed),
+      rollback_check_(group_, replicator_, links_, pending_),
+      placement_(group_.self().node) {}
 
 // ---------------------------------------------------------------- native clients
 
@@ -72,7 +73,7 @@ std::optional<strong::Answer> StrongKeys::run_native(const wire::Request& reques
   }
   strong::Answer answer;
   const auto run = [&](Transaction&) {
-    answer.results = {administration_.run_as_leader(request.commands.front())};
+    answer.results = {administration_.run_as_leader(request.commands.front(), now)};
   };
   return batches_.run(run, now) ? std::optional(std::move(answer)) : std::nullopt;
 }
@@ -105,6 +106,7 @@ void StrongKeys::run(Effects& effects, Now now) {
   if (batches_.is_stopping() && batches_.is_idle() && !mutant("leader_just_stops")) {
     consensus_.hand_over(now);
   }
+  place_leader(now);
   send_heartbeats(effects, now);
   receive(now);
   if (forwarder_.send(now)) {
@@ -134,7 +136,10 @@ void StrongKeys::receive(Now now) {
     } else if (auto* confirmation = std::get_if<strong::Confirmation>(&message)) {
       administration_.receive(sender.node, std::move(*confirmation));
     } else if (auto* call = std::get_if<strong::Call>(&message)) {
+      placement_.note_call(sender.node);
       calls_.receive(connection, sender, std::move(*call), now);
+    } else if (const auto* round_trips = std::get_if<strong::RoundTrips>(&message)) {
+      placement_.note_round_trips(sender.node, *round_trips);
     } else {
       forwarder_.receive(connection, std::get<strong::CallAnswer>(std::move(message)), now);
     }
@@ -170,6 +175,35 @@ void StrongKeys::send_heartbeats(Effects& effects, Now now) {
     links_.send(forwarder_.leader()->connection, std::move(*confirmation));
   }
   effects.sync_soon = effects.sync_soon || !group_.durable().covers(group_.strong().settings_dot());
+}
+
+void StrongKeys::place_leader(Now now) {
+  if (batches_.is_idle()) {
+    consensus_.hand_over_as_planned(now);
+  }
+  if (now.monotonic_us < next_placement_us_) {
+    return;
+  }
+  next_placement_us_ = now.monotonic_us + second_us;
+  const strong::Settings& settings = *group_.strong().settings();
+  const bool is_enabled = group_.strong().mark().follows_callers;
+  if (is_enabled && settings.is_voter(group_.self().node) && forwarder_.leader()) {
+    strong::RoundTrips report;
+    for (const Link* link : replicator_.links()) {
+      if (const auto us = link->timing.round_trip.min_us()) {
+        report.members.push_back({link->node, *us});
+      }
+    }
+    links_.send(forwarder_.leader()->connection, std::move(report));
+  }
+  const std::vector<std::uint64_t> candidates = administration_.possible_leaders();
+  if (const auto better =
+          placement_.choose({is_enabled, leads(), settings.voters, candidates}, now)) {
+    pending_.report(Severity::info, "this node hands the strong keys over to " +
+                                        replicator_.link_to(*better)->name +
+                                        ", which is nearer to the callers");
+    consensus_.plan_handover(*better, now);
+  }
 }
 
 // A node that starts continues the clock of S from the last mark, so this bounds its error. No
@@ -261,6 +295,7 @@ std::optional<StrongView> StrongKeys::view(Now now) const {
     view.recent_commit_us = leader->announcement.commit_us;
   }
   view.leads = leads();
+  view.follows_callers = group_.strong().mark().follows_callers;
   view.without_leader_us = forwarder_.without_leader_us(now);
   view.abstention = consensus_.abstention();
   view.commits = batches_.figures().commits;

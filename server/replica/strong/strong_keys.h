@@ -11,6 +11,7 @@
 #include "server/replica/strong/call_queue.h"
 #include "server/replica/strong/consensus.h"
 #include "server/replica/strong/forwarder.h"
+#include "server/replica/strong/leader_placement.h"
 #include "server/replica/strong/rollback_check.h"
 #include "server/replica/strong/strong_view.h"
 
@@ -67,6 +68,7 @@ class StrongKeys {
   void run(Effects& effects, Now now);
   void receive(Now now);
   void send_heartbeats(Effects& effects, Now now);
+  void place_leader(Now now);
   [[nodiscard]] std::uint64_t idle_mark_us() const;
   void run_own_requests(Now now);
   [[nodiscard]] std::optional<strong::Answer> run_native(const wire::Request& request, Now now);
@@ -85,11 +87,13 @@ class StrongKeys {
   CallQueue calls_;
   Administration administration_;
   RollbackCheck rollback_check_;
+  LeaderPlacement placement_;
 
   Now now_;  // of the tick
   bool has_led_ = false;
   std::optional<strong::Leadership> announced_;
   std::uint64_t next_heartbeat_us_ = 0;
+  std::uint64_t next_placement_us_ = 0;
   std::uint64_t announced_us_ = 0;  // when `announced_` has changed
   std::uint64_t stopped_us_ = 0;
 };

@@ -47,6 +47,7 @@ void StrongView::write(JsonWriter& json) const {
   json.key("quorum").value(!leader.empty());
   leader.empty() ? json.key("leader").null() : json.key("leader").value(leader);
   json.key("term").value(term);
+  json.key("follows_callers").value(follows_callers);
   json.key("commit_us").value(recent_commit_us);
   json.key("voters").begin_array();
   for (const Voter& voter : voters) {

@@ -20,6 +20,7 @@ struct StrongView {
   std::vector<Voter> voters;
   std::vector<strong::Rule> rules;
   std::string obstacle;  // see Administration
+  bool follows_callers = false;
 
   // -- as the leader has announced it --
   std::string leader;  // empty: this node hears none, so it has no quorum

@@ -99,6 +99,7 @@ TEST_CASE("calls and their answers keep their bytes") {
 
 TEST_CASE("the messages about voters keep their bytes") {
   check_golden(Message(Ineligible{}), "0105");
+  check_golden(Message(RoundTrips{{{3, 300}, {4, 5}}}), "01070203ac020405");
   check_golden(Message(VoterHistory{{golden_leadership, 6}, golden_vector()}),
                "010680809cf2f4c994aa530700ac020506000100000000000000a1000000020000000009");
 }

@@ -534,6 +534,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_evictions(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_feeds(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_zones(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_leaders(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_semantics(), std::back_inserter(list));
     return list;
   }();

@@ -58,6 +58,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_evictions();
 [[nodiscard]] std::span<const Scenario> scenarios_of_feeds();
 [[nodiscard]] std::span<const Scenario> scenarios_of_zones();
+[[nodiscard]] std::span<const Scenario> scenarios_of_leaders();
 [[nodiscard]] ScenarioResult run_scenario(const Scenario& scenario, bool keep_trace);
 
 }  // namespace starling::sim
