@@ -11,6 +11,7 @@ starling_library(starling_client
     src/endpoints.cc
     src/engine.cc
     src/engine_connection.cc
+    src/escrow_sale.cc
     src/feed_reader.cc
     src/lease.cc
     src/lock.cc

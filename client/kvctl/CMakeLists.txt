@@ -100,6 +100,7 @@ starling_library(starling_cli
     commands/completion.cc
     commands/data_commands.cc
     commands/demo.cc
+    commands/escrow_command.cc
     commands/health/doctor.cc
     commands/explain_commands.cc
     commands/feed_commands.cc
@@ -201,6 +202,12 @@ starling_library(starling_cli
     migrate/load/selection.cc
   DEPS starling_backup_files starling_client starling_echoes starling_json starling_migration starling_tls starling_trace_context
     lib::cli11 lib::edit lib::json lib::fmt lib::mosquitto lib::toml)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS commands/escrow.lua)
+file(READ commands/escrow.lua escrow_lua)
+file(CONFIGURE OUTPUT escrow_library.cc @ONLY
+  CONTENT "namespace starling::cli { extern const char* const escrow_library = R\"lua(@escrow_lua@)lua\"; }\n")
+target_sources(starling_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/escrow_library.cc)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/escrow_library.cc PROPERTIES SKIP_LINTING ON SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(starling_cli PRIVATE STARLING_VERSION="${PROJECT_VERSION}")
 target_compile_options(starling_cli PRIVATE $<$<CONFIG:Release>:-O1>)  # most of it runs once, and it is a fifth of the first build
 

@@ -10,6 +10,7 @@
 #include <starling/async_client.h>
 
 #include "client/src/dispatcher.h"
+#include "client/src/escrow_sale.h"
 #include "client/src/lease.h"
 #include "client/src/pipelines.h"
 
@@ -54,6 +55,18 @@ asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Dispatcher> dispatcher,
     co_return std::unexpected(std::move(reply.error()));
   }
   co_return BatchReply(std::move(*reply));
+}
+
+asio::awaitable<Result<bool>> sell_on(std::weak_ptr<Dispatcher> dispatcher, std::string key,
+                                      std::uint8_t db, std::int64_t amount) {
+  auto alive = dispatcher.lock();
+  if (!alive) {
+    co_return std::unexpected(closed_error());
+  }
+  const Engine::Strand strand = alive->strand();
+  auto spawned = asio::co_spawn(
+      strand, sell_from_escrow(std::move(alive), std::move(key), db, amount), asio::use_awaitable);
+  co_return co_await std::move(spawned);
 }
 
 asio::awaitable<Result<std::int64_t>> min_count_on(std::weak_ptr<Dispatcher> dispatcher,
@@ -137,6 +150,11 @@ asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
     std::size_t replicas, std::chrono::milliseconds timeout) {
   return min_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
                       replica_wait_call(*dispatcher_, timeout));
+}
+
+asio::awaitable<Result<bool>> AsyncClient::take_from_escrow(std::string key, std::uint8_t db,
+                                                            std::int64_t amount) {
+  return sell_on(dispatcher_, std::move(key), db, amount);
 }
 
 asio::awaitable<Result<AsyncLock>> AsyncClient::lock(std::string key, LockOptions options) {

@@ -5,6 +5,7 @@
 #include <starling/client.h>
 
 #include "client/src/client_thread.h"
+#include "client/src/escrow_sale.h"
 #include "client/src/pipelines.h"
 #include "common/try.h"
 
@@ -40,6 +41,10 @@ Result<Reply> Client::execute(std::vector<Command> commands, const CallOptions& 
 Result<BatchReply> Client::run(const Batch& batch, const CallOptions& options) {
   auto reply = TRY(execute(batch.commands(), options));
   return BatchReply(std::move(reply));
+}
+
+Result<bool> Client::take_from_escrow(std::string key, std::uint8_t db, std::int64_t amount) {
+  return thread_->run_and_wait(sell_from_escrow(thread_->dispatcher(), std::move(key), db, amount));
 }
 
 Result<std::int64_t> Client::publish(std::string channel, std::string text) {

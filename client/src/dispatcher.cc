@@ -166,6 +166,22 @@ std::shared_ptr<Dispatcher> Dispatcher::for_renewals() {
   return renewals_;
 }
 
+std::shared_ptr<Dispatcher> Dispatcher::for_node(const std::string& address) {
+  if (closed_) {
+    return shared_from_this();
+  }
+  auto& dispatcher = nodes_[address];
+  if (!dispatcher) {
+    Options options = options_;
+    options.endpoints = {address};
+    options.learn_endpoints = options.route_to_shards = options.session = false;
+    options.retry_for = {};
+    options.token.clear();
+    dispatcher = start(strand_, std::move(options));
+  }
+  return dispatcher;
+}
+
 Dispatcher::Dispatcher(const asio::any_io_executor& executor, Options options,
                        std::shared_ptr<ClientState> state)
     : options_(bounded(std::move(options))),
@@ -234,6 +250,9 @@ void Dispatcher::close() {
       spare->close();
     }
     for (const auto& [db, dispatcher] : std::exchange(self->databases_, {})) {
+      dispatcher->close();
+    }
+    for (const auto& [address, dispatcher] : std::exchange(self->nodes_, {})) {
       dispatcher->close();
     }
     if (const auto renewals = std::exchange(self->renewals_, nullptr)) {

@@ -43,6 +43,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   [[nodiscard]] std::shared_ptr<Dispatcher> for_database(std::uint8_t db);
   // Answers to other calls would hide that a node does not answer the renewals of locks.
   [[nodiscard]] std::shared_ptr<Dispatcher> for_renewals();
+  // Reaches only this node, and has no session. It closes with this dispatcher, too.
+  [[nodiscard]] std::shared_ptr<Dispatcher> for_node(const std::string& address);
 
   [[nodiscard]] std::string token() const;
   Result<void> join_token(std::string_view bytes);
@@ -121,6 +123,7 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   std::vector<std::shared_ptr<Dispatcher>> spares_;  // idle ones
   std::map<std::uint8_t, std::shared_ptr<Dispatcher>> databases_;
   std::shared_ptr<Dispatcher> renewals_;
+  std::map<std::string, std::shared_ptr<Dispatcher>> nodes_;
 };
 
 }  // namespace starling

@@ -49,6 +49,13 @@ set_tests_properties(e2e_library PROPERTIES LABELS e2e TIMEOUT 900
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_library NEEDS kvd kvctl live_service_test example_job_service)
 
+starling_executable(escrow_buyer SOURCES escrow_buyer.cc DEPS starling_client)
+target_compile_options(escrow_buyer PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
+add_test(NAME e2e_escrow COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 3 escrow_scenarios)  # they mostly wait
+set_tests_properties(e2e_escrow PROPERTIES LABELS e2e TIMEOUT 900
+  ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_escrow NEEDS kvd kvctl escrow_buyer)
+
 # Another project that uses the installed library.
 add_test(NAME client_consumer
   COMMAND ${PROJECT_SOURCE_DIR}/tests/consumer/run.sh ${PROJECT_BINARY_DIR} ${CMAKE_CXX_COMPILER})

@@ -11,6 +11,7 @@
 #include <asio/any_io_executor.hpp>
 #include <asio/awaitable.hpp>
 #include <starling/batch.h>
+#include <starling/escrow.h>
 #include <starling/handles.h>
 #include <starling/lock.h>
 #include <starling/options.h>
@@ -115,6 +116,9 @@ class AsyncClient : public Verbs<AsyncClient> {
   asio::awaitable<Result<Reply>> execute(std::vector<Command> commands, CallOptions options = {});
 
   asio::awaitable<Result<AsyncLock>> lock(std::string key, LockOptions options);
+  [[nodiscard]] EscrowHandle<AsyncClient> escrow(std::string key, std::uint8_t db = 0) {
+    return {*this, std::move(key), db};
+  }
 
   [[nodiscard]] AsyncWatch watch(WatchOptions options);
   asio::awaitable<Result<std::int64_t>> publish(std::string channel, std::string text);
@@ -131,6 +135,10 @@ class AsyncClient : public Verbs<AsyncClient> {
   [[nodiscard]] ClientStatus status() const;
 
  private:
+  friend EscrowHandle<AsyncClient>;
+  asio::awaitable<Result<bool>> take_from_escrow(std::string key, std::uint8_t db,
+                                                 std::int64_t amount);
+
   template <typename T>
   static asio::awaitable<Result<Answer<T>>> decoded(asio::awaitable<Result<Reply>> pending) {
     auto reply = co_await std::move(pending);

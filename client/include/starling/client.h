@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include <starling/batch.h>
+#include <starling/escrow.h>
 #include <starling/handles.h>
 #include <starling/lock.h>
 #include <starling/options.h>
@@ -53,6 +54,10 @@ class Client : public Verbs<Client> {
 
   // Takes the lock with this strong key; see lock.h.
   Result<Lock> lock(std::string key, LockOptions options);
+  // A stock that is never oversold; see escrow.h.
+  [[nodiscard]] EscrowHandle<Client> escrow(std::string key, std::uint8_t db = 0) {
+    return {*this, std::move(key), db};
+  }
 
   // Follows the keys of a prefix; see watch.h.
   [[nodiscard]] Watch watch(WatchOptions options);
@@ -79,6 +84,8 @@ class Client : public Verbs<Client> {
   [[nodiscard]] ClientStatus status() const;
 
  private:
+  friend EscrowHandle<Client>;
+  Result<bool> take_from_escrow(std::string key, std::uint8_t db, std::int64_t amount);
   static Options with_endpoint(std::string endpoint);
 
   std::unique_ptr<ClientThread> thread_;

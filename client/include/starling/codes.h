@@ -156,6 +156,7 @@ enum class ErrorReason : std::uint16_t {
   not_strong = 106,         // a lock needs a strong key; the message names the rule to add
   lock_held = 107,          // another owner has the lock
   group_exists = 108,       // the stream already has a consumer group of this name
+  stock_elsewhere = 109,    // the rest of a stock is at nodes that have not supplied it
 };
 
 }  // namespace starling

@@ -106,6 +106,17 @@ std::vector<CommandSpec> cluster_commands() {
        .run = run_strong,
        .takes_options_once = true,
        .scope = Scope::shard},
+      {.name = "escrow",
+       .group = "Cluster",
+       .summary = "load the functions for a stock that is never oversold",
+       .positionals = {{.name = "load", .kind = ArgKind::word, .words = "load"}},
+       .options = {},
+       .details = "Loads or replaces the function library escrow in every shard. Each node then "
+                  "sells from its own share of a stock, also during a partition. The nodes need "
+                  "--sync always. See docs/guide/escrow.md.",
+       .examples = "kvctl escrow load\nkvctl redis FCALL escrow_add 1 stock:lamps 100",
+       .run = run_escrow,
+       .scope = Scope::cluster},
       {.name = "shard",
        .group = "Cluster",
        .summary = "list, create and split shards",

@@ -48,6 +48,7 @@ int run_conflicts(Session& session, const Invocation& call);
 int run_lost(Session& session, const Invocation& call);
 int run_promote(Session& session, const Invocation& call);
 int run_verify(Session& session, const Invocation& call);
+int run_escrow(Session& session, const Invocation& call);
 int run_strong(Session& session, const Invocation& call);
 int run_shard(Session& session, const Invocation& call);
 int run_repair(Session& session, const Invocation& call);

@@ -369,6 +369,14 @@ void crdt_section(Report& out) {
   out.line("quarantined", view.quarantined);
   out.line("conflicts", view.conflict_lines);
   out.line("conflicts_dropped", view.conflict_lines_dropped);
+  for (const auto& [name, value] : out.facts.options) {
+    if (name == "appendfsync") {  // scripts cannot call CONFIG GET
+      out.line(name, value);
+    }
+  }
+  out.line("eviction_policy", view.data.in_force.max_bytes > 0
+                                  ? replica::policy_name(view.data.in_force.policy)
+                                  : "noeviction");
   for (std::size_t i = 0; i < view.peers.size(); ++i) {
     const replica::PeerView& peer = view.peers[i];
     std::string line = "name=" + peer.name + ",address=" + peer.address +
@@ -380,7 +388,7 @@ void crdt_section(Report& out) {
       line += ",last_heard_ms=" + std::to_string(peer.heard->ms_ago) +
               ",clock_skew_ms=" + std::to_string(peer.heard->clock_skew_ms);
     }
-    out.line("peer" + std::to_string(i), line);
+    out.line("peer" + std::to_string(i), line + ",node_id=" + to_hex(peer.node));
   }
 }
 
