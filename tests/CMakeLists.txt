@@ -362,6 +362,9 @@ add_test(NAME e2e_tls COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run tls_scenarios 
 add_test(NAME e2e_rest COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run rest_client_scenarios rest_scenarios)
 set_tests_properties(e2e_rest PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_rest NEEDS kvd kvctl)
+add_test(NAME e2e_zones COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 3 zone_scenarios)  # they mostly wait
+set_tests_properties(e2e_zones PROPERTIES LABELS e2e TIMEOUT 1500 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+starling_test_target(e2e_zones NEEDS kvd kvctl)
 # Checks the form of kvbench's output, not its figures.
 add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
 add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep

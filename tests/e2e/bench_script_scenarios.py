@@ -21,6 +21,7 @@ ARGUMENTS = {
     "long_streams": "--entries 2000 --seconds 0.1",
     "migration": "2000",
     "pauses": "--events trim",
+    "regions": "--seconds 0.1 --calls 1",
     "scan": "--keys 2000 --pairs 1",
     "shards": "--shards 1 2 --members 2 --keys 2000 --rounds 1",
     "two_builds": "{kvd} {kvd} --workloads SET --commands 2000 --keys 1000 --pairs 1",

@@ -272,6 +272,7 @@ def scenario_two_regions(lab):
     for region in network.regions:
         region.await_ready()
         await_layout(region.pods["starling-s1-0"], {"s1": "0-8191", "s2": "8192-16383"}, ["0.eu", "1.eu", "0.us", "1.us"])
+    check_equal([region.pods["starling-s2-1"].status()["zone"] for region in network.regions], ["eu", "us"], "the zones")
     for shard in ("s1", "s2"):
         strong = json.loads(us.pods[f"starling-{shard}-1"].ok("strong", "status", "-o", "json"))
         check_equal(strong["rules"], [{"db": None, "prefix": prefix, "in_force": True}], f"rules of {shard}")

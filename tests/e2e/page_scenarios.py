@@ -106,6 +106,19 @@ def scenario_page(lab):
 
 
 @in_own_network
+def scenario_page_shows_zones(lab):
+    """the map and the table name the zones, and the table the bytes of compressed links"""
+    a = lab.node("a", "--zone", "eu", "--compress-zones")
+    lab.node("b", "--zone", "ap", "--compress-zones", join=[a])
+    lab.node("c", "--zone", "eu", join=[a])
+    with Browser() as browser:
+        browser.open(f"http://{a.doors['http']}/")
+        browser.shows("#state", "All members are connected")
+        roles = browser.run("return [...document.querySelectorAll('#map .role')].map((one) => one.textContent)")
+        check_equal(roles, ["eu, this node", "eu", "ap"], "the labels of the map")
+        browser.shows("#members", " sent as ")
+
+
 def scenario_page_claims_only_what_it_knows(lab):
     """the page promises nothing about a killed node, calls unknown links and lags so, and tells a node that hangs"""
     a, b, c = lab.cluster("a", "b", "c")

@@ -23,6 +23,7 @@ from sentinel_scenarios import await_master
 from servers import Redis
 from shards import ask, count_ready, key_in
 from strong_library_scenarios import Phase, check_jobs, node_application
+from strong_scenarios import strong_status
 
 OLD, NEW = pathlib.Path(os.environ.get("STARLING_OLD_BIN", BIN)), BIN
 FLAGS = ("--checkpoint-bytes", "256K", "--log-budget", "1MiB")
@@ -152,6 +153,29 @@ def scenario_rolling_upgrade(lab):
         a.ok("verify")
         said = subprocess.check_output([OLD / "kvctl", "-n", c.doors["client"], "get", "greeting"], timeout=PATIENCE)
         check_equal(said, b"hello\n", "the answer to the old kvctl")
+
+
+def scenario_rolling_upgrade_to_zones(lab):
+    """nodes get zones and compression in turn; links to old nodes stay plain, and an old voter can be chosen as the leader"""
+    a = new_node(lab, "a", OLD)
+    nodes = [a, new_node(lab, "b", OLD, a), new_node(lab, "c", OLD, a)]
+    converge(*nodes)
+    if has_strong_keys(OLD):
+        a.ok("strong", "add", "--prefix", "s:", "--voters", "a,b,c", "--wait")
+    for upgraded, node in enumerate(nodes):
+        node.stop()
+        node.flags += ["--zone", node.name, "--compress-zones"]
+        start(node, NEW)
+        eventually(lambda: count_up(node) == 2, f"{node.name} sees the others")
+        check_equal(sum(member["compressed"] for member in node.status()["members"]), upgraded, f"compressed links of {node.name}")
+        if has_strong_keys(OLD) and strong_status(node)["leader"] in [one.name for one in nodes[: upgraded + 1]]:
+            node.ok("strong", "lead", "auto")
+            check_equal([type(ask(one, "INCR", "s:id")) for one in nodes], [int] * 3, "strong writes beside `lead auto`")
+            node.ok("strong", "lead", "c")
+        for one in nodes:
+            one.ok("incr", "visits")
+        converge(*nodes)
+    check_equal([ask(node, "GET", "visits") for node in nodes], [b"9"] * 3, "the writes of all nodes")
 
 
 def scenario_rolling_upgrade_of_edge_and_hub(lab):

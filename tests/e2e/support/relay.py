@@ -57,6 +57,7 @@ class SlowLink:
         self.seconds = seconds
         self.bytes_per_second = bytes_per_second
         self.bytes = 0  # that were sent so far
+        self.header_bytes = 0  # that TLS, TCP and IP would add: a record for each read, in packets of 1,400 bytes
         self._lock = threading.Lock()
 
     def pass_on(self, client, server):
@@ -77,6 +78,7 @@ class SlowLink:
                     is_open = bool(data)
                     with self._lock:
                         self.bytes += len(data)
+                        self.header_bytes += 22 + 52 * -(-len(data) // 1400)
                     free_at = max(free_at, time.monotonic()) + (len(data) / rate if rate else 0)
                     under_way.append((free_at + self.seconds, data))
                 while under_way and under_way[0][0] <= time.monotonic():
