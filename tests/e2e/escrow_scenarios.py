@@ -91,14 +91,14 @@ def scenario_functions(lab):
 
 
 def scenario_handle(lab):
-    """the handle sells at another node, refills its own, gathers small shares, and reports a stock that it cannot reach"""
+    """the handle refills the share of its node, gathers small shares, sells only there, and reports a stock that it cannot reach"""
     a, b, c = nodes = shop(lab)
     for key, kind in ("blocking", ()), ("async", ("async",)):
         with buyer(a, *kind) as at_a, buyer(b, *kind) as at_b:
             check_equal(at_a(f"add {key} 21"), "21", "the first share")
             a.wait_converged()
-            check_equal(at_b(f"take {key} 1"), "true", "a sale without a share")
-            eventually(lambda: shares(nodes, key) == [10, 10, 0], "the seller has refilled the buyer's node")
+            eventually(lambda: at_b(f"take {key} 1") == "true", "a sale without a share")
+            eventually(lambda: sum(shares(nodes, key)) == 20 and shares(nodes, key)[1] >= 9, "a has given half of its share")
             check_equal(at_b(f"take {key} 21"), "false", "more than the stock")
             eventually(lambda: at_b(f"take {key} 17") == "true", "a sale of more than any share")
             check_equal(sum(shares(nodes, key)), 3, "the rest")
@@ -107,11 +107,11 @@ def scenario_handle(lab):
     a.wait_converged()
     with buyer(a) as at_a:
         with cut_off(c):
-            check_equal(at_a("take stock 1"), "true", "a sale at a node that only the client reaches")
+            check_contains(at_a("take stock 1"), "elsewhere: ", "a sale that the session of the client could not cover")
         c.kill()
         check_contains(at_a("take stock 1"), "elsewhere: ", "a sale while the holder is down")
         c.start()
-        eventually(lambda: at_a("take stock 1") == "true", "a sale after its return")
+        eventually(lambda: at_a("take stock 2") == "true", "a sale after its return")
         eventually(lambda: at_a("take stock 1") == "false", "the stock is sold out")
 
 
@@ -185,4 +185,7 @@ def scenario_lost_node(lab):
     for node in others:
         eventually(lambda: f"call this at {first.name}" in call(node, "reclaim"), f"{node.name} names the member that may reclaim")
     eventually(lambda: call(first, "reclaim") == 7, "the share is reclaimed")
+    check(re.search(rb"sealed_nodes:[0-9a-f]{16}", ask(first, "INFO crdt")), "the reclaim has waited for the seal")
+    ask(first, f"HINCRBY copy {'1' * 16} 5")
+    check_contains(call(first, "reclaim", key="copy"), "UNSAFE this node may lack sales", "a stock that was copied from another cluster")
     check_equal([call(first, "reclaim"), call(first, "take", 7)], [0, 0], "a second reclaim, and the sale")

@@ -32,7 +32,8 @@ local function parse_node(text)
   return text
 end
 
--- Returns the id of this node, and the other members by their ids.
+-- Returns the id of this node, the other members by their ids, and the ids of the former members
+-- whose last writes this node has.
 local function read_cluster()
   local info = redis.call('INFO', 'crdt')
   if not string.find(info, '\nappendfsync:always\r', 1, true) then
@@ -45,7 +46,7 @@ local function read_cluster()
   for name, connected, id in string.gmatch(info, '\npeer%d+:name=([^,]*),address=[^,]*,connected=(%d)[^\r]*,node_id=(%x+)') do
     members[id] = {name = name, is_connected = connected == '1'}
   end
-  return string.match(info, '\nnode_id:(%x+)'), members
+  return string.match(info, '\nnode_id:(%x+)'), members, string.match(info, '\nsealed_nodes:([%x,]*)')
 end
 
 -- Returns the shares by node id, and their sum.
@@ -79,7 +80,7 @@ local function register(name, flags, body)
       refuse('ERR ' .. name .. ' takes one key')
     end
     local stock = {key = keys[1]}
-    stock.node, stock.members = read_cluster()
+    stock.node, stock.members, stock.sealed = read_cluster()
     stock.shares, stock.total = read_shares(stock.key)
     stock.own = stock.shares[stock.node] or 0
     return body(stock, args)
@@ -140,11 +141,17 @@ register('escrow_reclaim', {}, function(stock)
   if first_name then
     refuse('UNSAFE only one member may reclaim shares; call this at ' .. first_name)
   end
-  local sum = 0
+  local orphans, sum = {}, 0
   for id, share in pairs(stock.shares) do
-    if id ~= stock.node and not stock.members[id] then
-      sum = sum + move(stock.key, id, stock.node, share)
+    if share > 0 and id ~= stock.node and not stock.members[id] then
+      if not string.find(stock.sealed, id, 1, true) then
+        refuse('UNSAFE this node may lack sales of ' .. id .. '; try again in a minute. A copy from another cluster is never reclaimed')
+      end
+      orphans[id] = share
     end
+  end
+  for id, share in pairs(orphans) do
+    sum = sum + move(stock.key, id, stock.node, share)
   end
   return sum
 end)

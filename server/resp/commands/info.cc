@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/text/hex.h"
+#include "server/replica/replication/seals/sealer.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/session.h"
 #include "server/resp/values/internal_texts.h"
@@ -374,6 +375,13 @@ void crdt_section(Report& out) {
       out.line(name, value);
     }
   }
+  std::string sealed_nodes;  // former members whose last writes this node has
+  for (const VersionVector::Seal& seal : view.applied.seals()) {
+    if (seal.epoch == replica::all_epochs) {
+      sealed_nodes += (sealed_nodes.empty() ? "" : ",") + to_hex(seal.node);
+    }
+  }
+  out.line("sealed_nodes", sealed_nodes);
   out.line("eviction_policy", view.data.in_force.max_bytes > 0
                                   ? replica::policy_name(view.data.in_force.policy)
                                   : "noeviction");
