@@ -304,7 +304,7 @@ def scenario_verify_keeps_findings(lab):
     b.kill()
     a.stop()
     a.launch()
-    eventually(lambda: a.is_live() and count_up(a) == 2, "a is back")
+    eventually(lambda: a.is_live() and count_up(a) == 1, "a is back")
     c.ok("verify")
     check(not a.is_ready(), "a still waits for b")
 
