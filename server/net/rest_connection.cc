@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "common/free_buffer.h"
 #include "server/replica/shards/shards.h"
@@ -17,6 +18,9 @@ using ResponseContent = rest::ResponseHeader::Content;
 
 // With more unparsed input the socket is not read. With more unsent output no request begins.
 constexpr std::size_t max_rest_backlog = 64 << 10;
+
+// Well below the 5 s after which @upstash/ratelimit allows a request that has no answer.
+constexpr std::uint64_t sync_token_timeout_us = 2'000'000;
 
 // Leaves room for the escapes of JSON around the largest value.
 std::size_t max_rest_body(const Config& config) {
@@ -236,6 +240,9 @@ void RestConnection::begin_operation() {
     reject(Rejection::bad_request, operation.error());
     return;
   }
+  // The last request of this connection may have come from another caller.
+  session_->stream_readers = {};
+  session_->client = {};
   operation_ = std::move(*operation);
   stage_ = operation_.kind == OperationKind::subscription ? Stage::ready : Stage::sync;
   if (operation_.kind == OperationKind::changes) {
@@ -245,6 +252,7 @@ void RestConnection::begin_operation() {
     results_.emplace(operation_,
                      request().wants_base64 ? rest::Encoding::base64 : rest::Encoding::text,
                      session_->server().options().max_reply_bytes);
+    operation_.refused = std::vector<rest::RefusedCommand>();
   }
 }
 
@@ -257,11 +265,14 @@ bool RestConnection::await_sync_token() {
     if (operation_.kind == OperationKind::transaction) {
       // Goes alone: if MULTI were refused, commands behind it would run one by one.
       submit(Stage::multi, rest::encode_command({"MULTI"}));
+    } else if (operation_.count == 0) {
+      sync_token_.clear();
+      take_results({});  // all commands of the pipeline are refused
     }
     return true;
   }
   waits_since_us_ = waits_since_us_ == 0 ? now_us() : waits_since_us_;
-  const std::uint64_t deadline_us = waits_since_us_ + resp::session_token_timeout_us;
+  const std::uint64_t deadline_us = waits_since_us_ + sync_token_timeout_us;
   if (now_us() >= deadline_us) {
     results_->fail_all(
         "BEHIND this node lacks writes of the sync token, so the command has not run; a retry "
@@ -311,7 +322,9 @@ void RestConnection::write(std::string_view replies) {
   if (replies.empty() || is_ending_) {
     return;
   }
-  if (stage_ == Stage::multi) {
+  if (is_streaming_ && !login_->is_still_valid()) {
+    end_revoked_stream();
+  } else if (stage_ == Stage::multi) {
     take_multi_reply(replies);
   } else if (stage_ != Stage::replies && stage_ != Stage::subscribed) {
     refuse({503, std::string(rest::error_in(replies))});  // the listener has too many clients
@@ -489,13 +502,17 @@ void RestConnection::sweep() {
     broken();
   } else if (is_ending_ || is_given_up()) {
     advance();
-  } else if (is_streaming_ && !login_->is_listed()) {
-    refuse({401, "NOAUTH the user is no longer in --rest-users"});
+  } else if (is_streaming_ && !login_->is_still_valid()) {
+    end_revoked_stream();
   } else if (is_streaming_ && now_us() >= last_event_us_ + heartbeat_us) {
     send_events(std::string(rest::heartbeat_event));
   } else if (stage_ == Stage::reading) {
     check_slow_sender();
   }
+}
+
+void RestConnection::end_revoked_stream() {
+  refuse({401, "NOAUTH the user is disabled, has lost a password or has left --rest-users"});
 }
 
 // A large body gets more time, for as long as it arrives at the min rate.

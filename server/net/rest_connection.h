@@ -101,6 +101,7 @@ class RestConnection final : public Translator, private ConnectionHandler {
   void end_session();
 
   [[nodiscard]] bool is_given_up() const;
+  void end_revoked_stream();
   void check_slow_sender();
   [[nodiscard]] bool is_slow_reader();
   [[nodiscard]] const rest::HttpRequest& request() const { return parser_.request(); }

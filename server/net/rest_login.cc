@@ -48,7 +48,6 @@ std::optional<RestLogin::Verdict> RestLogin::admit(const rest::HttpRequest& requ
     token_ = std::move(token);
     user_.reset();
     session_.auth().log_out();
-    session_.stream_readers = {};
     session_.set_remote(std::move(address));
     if (token_.empty()) {
       rejections_.note(Port::rest, Rejection::login, session_.remote(), "no token");
@@ -125,6 +124,17 @@ RestLogin::Verdict RestLogin::refuse(std::string_view cause) {
       401,
       "WRONGPASS the token must be USER:PASSWORD of an enabled user that is in --rest-users and "
       "has a password"});
+}
+
+bool RestLogin::is_still_valid() const {
+  const resp::User& current = *session_.auth().user();
+  // A merge may give a password further keys, so one common key is enough.
+  const auto is_kept = [&](const resp::Password& old) {
+    return std::ranges::any_of(current.passwords, [&](const resp::Password& password) {
+      return std::ranges::find_first_of(password.keys, old.keys) != password.keys.end();
+    });
+  };
+  return user_ && is_listed() && current.enabled && std::ranges::all_of(user_->passwords, is_kept);
 }
 
 bool RestLogin::is_listed() const { return std::ranges::count(config_.users, user_name()) > 0; }

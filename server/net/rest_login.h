@@ -34,8 +34,9 @@ class RestLogin {
     return check_ && check_->result && check_->result->is_busy;
   }
   [[nodiscard]] bool has_ever_succeeded() const { return has_ever_succeeded_; }
-  // False if the user of the last request is no longer in --rest-users.
-  [[nodiscard]] bool is_listed() const;
+  // False if the user of the last request has left --rest-users, is disabled, or has lost one of
+  // the passwords that it had at the login.
+  [[nodiscard]] bool is_still_valid() const;
 
  private:
   struct Check {
@@ -44,6 +45,7 @@ class RestLogin {
   };
 
   [[nodiscard]] std::string client_address(const rest::HttpRequest& request) const;
+  [[nodiscard]] bool is_listed() const;  // in --rest-users
   [[nodiscard]] bool is_proxy(const std::string& ip) const;
   [[nodiscard]] std::string_view user_name() const;
   void begin_check();

@@ -1,6 +1,8 @@
 #include "server/rest/operation.h"
 
 #include <algorithm>
+#include <array>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -76,6 +78,9 @@ std::vector<Parameter> parameters_of(std::string_view query) {
 
 // ---------------------------------------------------------------- commands
 
+// A session would take these commands for HTTP at the wrong port, and close.
+constexpr std::array<std::string_view, 2> words_of_http = {"POST", "HOST:"};
+
 // Collects the commands of an operation word by word.
 class CommandWriter {
  public:
@@ -89,7 +94,7 @@ class CommandWriter {
                                               " arguments; send less at a time"});
     }
     if (count_++ == 0 && operation_.kind != Kind::subscription) {
-      TRY(check_name(word));
+      TRY(begin_command(word));
     }
     append_resp_word(words_, word);
     return {};
@@ -99,24 +104,39 @@ class CommandWriter {
     if (count_ == 0) {
       return bad_request("a command is empty");
     }
-    append_resp_length(operation_.commands, '*', std::exchange(count_, 0));
-    operation_.commands.append(words_);
+    if (!is_refused_) {
+      append_resp_length(operation_.commands, '*', count_);
+      operation_.commands.append(words_);
+      ++operation_.count;
+    }
     words_.clear();
-    ++operation_.count;
+    count_ = 0;
     return {};
   }
 
+  // True if the current command has fewer words than its arity requires.
+  [[nodiscard]] bool lacks_arguments() const {
+    return command_ != nullptr && std::cmp_less(count_, std::abs(command_->arity));
+  }
+
  private:
-  static std::expected<void, Refusal> check_name(std::string_view name) {
-    const resp::CommandInfo* const command = resp::find_command(name);
-    if (command != nullptr && command->has(resp::flag::per_connection)) {
-      return bad_request("'" + std::string(command->name) +
-                         "' needs a Redis connection; over HTTP, use /multi-exec for a "
-                         "transaction and /subscribe/CHANNEL for a subscription");
+  std::expected<void, Refusal> begin_command(std::string_view name) {
+    command_ = resp::find_command(name);
+    RefusedCommand refused{operation_.count, {}};
+    if (command_ != nullptr && command_->has(resp::flag::per_connection)) {
+      refused.name = command_->name;
     }
-    // A session would take these for HTTP at the wrong port, and close.
-    if (command == nullptr && (resp::is_word(name, "POST") || resp::is_word(name, "HOST:"))) {
-      return bad_request("unknown command '" + std::string(name) + "'");
+    for (const std::string_view word : words_of_http) {
+      if (command_ == nullptr && resp::is_word(name, word)) {
+        refused.name = word;
+      }
+    }
+    is_refused_ = !refused.name.empty();
+    if (is_refused_) {
+      if (operation_.kind != Kind::pipeline) {
+        return std::unexpected(Refusal{400, refused.error()});
+      }
+      operation_.refused.push_back(refused);
     }
     return {};
   }
@@ -125,6 +145,8 @@ class CommandWriter {
   std::string words_;      // of the current command
   std::size_t count_ = 0;  // of these words
   std::size_t all_words_ = 0;
+  const resp::CommandInfo* command_ = nullptr;  // the current one; null if it is unknown
+  bool is_refused_ = false;
 };
 
 // Reads ["SET","k",1], or an array of such commands, without building a tree. Numbers keep their
@@ -206,7 +228,7 @@ std::expected<Operation, Refusal> from_json(Kind kind, std::string_view body) {
   operation.kind = kind;
   const std::string repaired = body.contains("\\u") ? replace_lone_surrogates(body) : "";
   TRY(JsonCommands(operation).read(repaired.empty() ? body : repaired));
-  if (operation.count == 0) {
+  if (operation.count == 0 && operation.refused.empty()) {
     return bad_request("the request has no commands");
   }
   return operation;
@@ -237,6 +259,11 @@ std::expected<Operation, Refusal> from_url(const Url& url, const HttpRequest& re
       if (parameter.name == "_token") {
         return bad_request("only /changes takes _token; send the header Authorization");
       }
+      if (writer.lacks_arguments()) {
+        return bad_request(
+            "the command lacks an argument, and the parameters of a URL are only options; for an "
+            "empty value, end the path with a '/'");
+      }
       TRY(writer.add(parameter.name));
       if (parameter.value) {
         TRY(writer.add(*parameter.value));
@@ -266,6 +293,15 @@ std::expected<Operation, Refusal> from_changes_url(const Url& url, const HttpReq
 }
 
 }  // namespace
+
+std::string RefusedCommand::error() const {
+  if (std::ranges::count(words_of_http, name) > 0) {
+    return "ERR unknown command '" + std::string(name) + "'";
+  }
+  return "ERR '" + std::string(name) +
+         "' needs a Redis connection; over HTTP, use /multi-exec for a transaction and "
+         "/subscribe/CHANNEL for a subscription";
+}
 
 std::expected<Operation, Refusal> translate(const HttpRequest& request) {
   const Url url(request.target);

@@ -10,9 +10,13 @@ Results::Results(const Operation& operation, Encoding encoding, std::size_t max_
       count_(operation.count),
       missing_(count_ + (kind_ == Operation::Kind::transaction ? 1 : 0)),
       encoding_(encoding),
-      max_bytes_(max_bytes) {}
+      max_bytes_(max_bytes),
+      refused_(operation.refused) {}
 
 bool Results::add(std::string_view replies) {
+  if (count_ == 0) {
+    finish();
+  }
   while (!replies.empty()) {
     if (missing_ == 0) {
       return false;
@@ -20,6 +24,7 @@ bool Results::add(std::string_view replies) {
     if (kind_ == Operation::Kind::command && replies.starts_with('-')) {
       status_ = 400;
     }
+    add_refused(count_ - missing_);
     const bool is_valid = kind_ != Operation::Kind::transaction ? add_result(replies)
                           : missing_ > 1                        ? add_queued(replies)
                                                                 : add_exec(replies);
@@ -34,11 +39,11 @@ bool Results::add(std::string_view replies) {
 }
 
 void Results::fail_all(std::string_view error) {
-  const std::string reply = "-" + std::string(error) + "\r\n";
   for (std::size_t i = 0; i < count_; ++i) {
-    std::string_view rest = reply;
-    (void)add_result(rest);
+    add_refused(i);
+    add_error(error);
   }
+  add_refused(count_);
   if (body_.size() > max_bytes_) {
     body_.clear();
     discarded_ = error;
@@ -46,6 +51,19 @@ void Results::fail_all(std::string_view error) {
   }
   missing_ = 0;
   finish();
+}
+
+void Results::add_error(std::string_view error) {
+  const std::string reply = "-" + std::string(error) + "\r\n";
+  std::string_view rest = reply;
+  (void)add_result(rest);
+}
+
+// Adds the errors of the refused commands that come after `position` replies.
+void Results::add_refused(std::size_t position) {
+  while (next_refused_ < refused_.size() && refused_[next_refused_].position == position) {
+    add_error(refused_[next_refused_++].error());
+  }
 }
 
 // Clients decode every string from base64, except for an OK that is the whole result.
@@ -90,6 +108,7 @@ bool Results::add_exec(std::string_view& replies) {
 }
 
 void Results::finish() {
+  add_refused(count_);
   if (body_.size() > max_bytes_) {
     status_ = 400;
     free_buffer(body_);

@@ -43,6 +43,8 @@ def scenario_requests(lab):
         check_equal(http.result("EVAL", "#!lua flags=allow-key-locking\nreturn redis.call('GET', KEYS[1])", 1, "n"), "2", "a script")
         check_equal(http.ask("/set/a%2Fb?EX=100", b"\xff\0").json, {"result": "OK"}, "a value in the body")
         check_equal((redis(a, "GET", "a/b"), redis(a, "TTL", "a/b") > 0), (b"\xff\0", True), "its bytes and its TTL")
+        check_refusal(http.ask("/set/empty?NX", b""), 400, "ERR the command lacks", "an option in the place of the value")
+        check_equal((http.ask("/set/empty/?NX", b"").json, redis(a, "GET", "empty")), ({"result": "OK"}, b""), "an empty value")
         check_equal(http.result("GET", "a/b", Upstash_Encoding="base64"), "/wA=", "base64")
         http.socket.sendall(request_bytes("/incr/m") * 3000)
         check_equal([http.read().json["result"] for _ in range(3000)], list(range(1, 3001)), "responses in the order of their requests")
@@ -83,11 +85,46 @@ def scenario_users_on_one_connection(lab):
         check_refusal(http.ask("/multi-exec", [["SET", "k", "alone"]], token="reader:pub:lic"), 400, "NOPERM", "without +multi")
         for command in ("AUTH reader pub:lic", "HELLO 3", "RESET", "QUIT", "SELECT 1", "MULTI", "EXEC", "WATCH k", "CLIENT REPLY OFF",
                         "MONITOR", "SUBSCRIBE c", "SSUBSCRIBE c", "UNSUBSCRIBE", "READONLY", "SHUTDOWN", "post 1"):
-            check_refusal(http.ask("/pipeline", [["SET", "k", "before"], command.split()]), 400, "ERR", command)
+            check_refusal(http.ask("/multi-exec", [["SET", "k", "before"], command.split()]), 400, "ERR", command)
+            results = http.ask("/pipeline", [command.split(), ["ECHO", "1"], command.split(), ["ECHO", "2"], command.split()]).json
+            check_equal([one.get("result") or one["error"][:3] for one in results], ["ERR", "1", "ERR", "2", "ERR"], command)
+        check_contains(http.ask("/pipeline", [["SELECT", "1"]]).json[0]["error"], "needs a Redis connection", "the only command")
         check_equal(http.result("GET", "k"), None, "none of these has written")
         add_user(a, "app", ">newer <secret")
         check_refusal(http.ask("/ping"), 401, "WRONGPASS", "a password that was removed")
         check_equal(http.result("PING", token="app:newer"), "PONG", "the new password")
+
+
+def scenario_xread_on_one_connection(lab):
+    """the result of XREAD does not depend on earlier requests of the connection"""
+    a, b = rest_cluster(lab, "ab")
+    with Http(a) as http:
+        def read_after(last):
+            return [entry[0] for _, entries in http.result("XREAD", "STREAMS", "s", last) or [] for entry in entries]
+
+        with cut_off(b):
+            redis(b, "XADD", "s", "5-0", "f", "late")
+            redis(a, "XADD", "s", "6-0", "f", "early")
+            check_equal(read_after("0"), ["6-0"], "before the late entry")
+        a.wait_converged()
+        check_equal([read_after("6-0"), read_after("5-0")], [[], ["6-0"]], "two callers")
+
+
+def scenario_streams_of_a_changed_user(lab):
+    """a stream ends when its user is disabled or loses its password, but not when it gets another one"""
+    (a,) = rest_cluster(lab, "a", users="app,reader")
+    for rule in "off", "<old":
+        add_user(a, "reader", "resetpass >old &* +subscribe")
+        with Http(a) as stream:
+            stream.ask("/subscribe/c", token="reader:old")
+            stream.event()
+            add_user(a, "reader", ">new")
+            redis(a, "PUBLISH", "c", "public")
+            check_equal(stream.event(), {"data": "message,c,public"}, "with a second password")
+            add_user(a, "reader", rule)
+            redis(a, "PUBLISH", "c", "secret")
+            check_equal(stream.event().get("event"), "error", f"the event after the rule {rule}")
+            check_equal(stream.event(), None, "the end of the stream")
 
 
 def scenario_many_first_logins(lab):
@@ -126,8 +163,6 @@ def scenario_sync_tokens(lab):
             token = ask(a, "/set/k/mine").headers["upstash-sync-token"]
             late.send("/incr/n", Upstash_Sync_Token=token)
             transaction.send("/multi-exec", [["INCR", "n"], ["GET", "k"]], Upstash_Sync_Token=token)
-            with Http(b) as impatient:
-                impatient.send("/set/n/stale", Upstash_Sync_Token=token)
             with Http(b) as stream:
                 check_equal(stream.ask("/subscribe/c", Upstash_Sync_Token=token).headers["upstash-sync-token"], token, "of a subscription")
             behind = late.read()
@@ -135,7 +170,6 @@ def scenario_sync_tokens(lab):
             check_equal([one["error"][:6] for one in transaction.read().json], ["BEHIND"] * 2, "an error for each command")
             for usable in behind.headers["upstash-sync-token"], "not-a-token":
                 check_equal(late.result("MGET", "k", "n", Upstash_Sync_Token=usable), [None, None], f"with the token {usable}")
-            eventually(lambda: rejected(b, "abandoned") == 1, "a request whose client has gone waits no longer")
             patient.send("/get/k", Upstash_Sync_Token=token)
         response = patient.read()
         while "error" in response.json:  # the link may take more than one timeout to return

@@ -45,7 +45,7 @@ for (const prefix of ['ordinary', 'strong']) {
     const limiters = [Ratelimit.fixedWindow(10, '1000 d'), Ratelimit.slidingWindow(10, '1000 d'), Ratelimit.tokenBucket(10, '1000 d', 10)];
     for (const [id, limiter] of limiters.entries()) {
       const limits = [a, prefix === 'strong' ? b : a].map((address) =>
-        new Ratelimit({ redis: client(address), limiter, prefix, ephemeralCache: false, timeout: 0 }));
+        new Ratelimit({ redis: client(address), limiter, prefix, ephemeralCache: false }));
       const answers = await Promise.all(times(30, (i) => limits[i % 2].limit(`user${id}`)));
       assert.equal(answers.filter(({ success }) => success).length, 10);
       assert.equal((await limits[1].getRemaining(`user${id}`)).remaining, 0);
@@ -65,6 +65,13 @@ await run({
       reader.readYourWritesSyncToken = writer.readYourWritesSyncToken;
       assert.equal(await reader.get('moving'), i);
     }
+  },
+
+  async 'a node that lacks writes fails a rate limit before its timeout allows the request'() {
+    const redis = client(b);
+    redis.readYourWritesSyncToken = process.env.FOREIGN_SYNC_TOKEN;
+    const limiter = Ratelimit.fixedWindow(1, '1000 d');
+    await assert.rejects(new Ratelimit({ redis, limiter, prefix: 'strong' }).limit('behind'), /BEHIND/);
   },
 
   async 'subscriptions at another node'() {
