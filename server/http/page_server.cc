@@ -226,6 +226,9 @@ Page PageServer::page(const Request& request, const PageUser& user) {
     const bool may_see_status =
         access_.anonymous().status && is_certified(request.connection, parts_.tls);
     const Detail detail = may_see_status ? Detail::full : Detail::brief;
+    if (request.argument("for") == "strong") {
+      return readyz_for_strong(parts_.board.get(), detail);
+    }
     return request.argument("for") == "reads" ? readyz_for_reads(parts_.board.get(), detail)
                                               : readyz(parts_.board.get(), detail);
   }

@@ -487,6 +487,18 @@ Page readyz_for_reads(const Answer& answer, Detail detail) {
   return readyz(answer, detail);
 }
 
+Page readyz_for_strong(const Answer& answer, Detail detail) {
+  const NodeStatus* const status = answer.snapshot.get();
+  if (status != nullptr && status->view.strong) {
+    for (const replica::Problem& problem : status->view.strong->problems()) {
+      if (problem.code == replica::Problem::Code::no_quorum) {
+        return {.status = 503, .body = "strong keys are unavailable\n"};
+      }
+    }
+  }
+  return readyz(answer, detail);
+}
+
 Page health(const Facts& facts) {
   const NodeStatus* snapshot = facts.answer.snapshot.get();
   std::vector<std::string> reasons = reasons_not_ready(facts.answer);

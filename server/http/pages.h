@@ -39,6 +39,8 @@ enum class Detail : bool { brief, full };
 // The same, but a full disk does not count.
 [[nodiscard]] Page readyz_for_reads(const StatusBoard::Answer& answer,
                                     Detail detail = Detail::brief);
+// Like `readyz`, but also 503 while strong keys are unavailable at this node.
+[[nodiscard]] Page readyz_for_strong(const StatusBoard::Answer& answer, Detail detail);
 [[nodiscard]] Page health(const Facts& facts);
 // The faults since the start, in JSON.
 [[nodiscard]] Page faults(const StatusBoard::Answer& answer);

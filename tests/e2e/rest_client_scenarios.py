@@ -1,9 +1,14 @@
 """Real clients at the port --rest: those of npm, Chromium through Caddy, and the examples of docs/guide/http.md."""
 
+import concurrent.futures
 import contextlib
 import functools
+import http.client
 import http.server
+import json
 import os
+import signal
+import ssl
 import subprocess
 import threading
 import urllib.request
@@ -11,12 +16,15 @@ import urllib.request
 import manual
 from browser import ENTER, Browser, import_certificates, in_own_network
 from certificates import Authority, tls_flags
-from harness import HANG_TIMEOUT, PATIENCE, ROOT, check, check_contains, check_equal, eventually, free_address, need_program
+from harness import (HANG_TIMEOUT, PATIENCE, ROOT, check, check_contains, check_equal, cut_off, eventually, free_address, freeze,
+                     need_program)
 from node_client_scenarios import installed
-from rest import TOKEN, redis, rest_cluster, url_of
+from rest import TOKEN, ask, redis, rest_cluster, url_of
 from rest_scenarios import run_guide_command
 
 EXAMPLES = ROOT / "examples"
+# The first attempt of each request then goes to a node that has died, and only the retry knows of its death.
+RARE_CHECKS = {"health_interval 1s": "health_interval {args.2}", "for=strong 0s": "for=strong 0s 1h", "/readyz 5s": "/readyz 20s 1s"}
 
 
 @contextlib.contextmanager
@@ -59,7 +67,9 @@ def scenario_upstash_clients(lab):
     program = installed() / "upstash.mjs"
     a, b = rest_cluster(lab, "ab")
     a.ok("strong", "add", "--prefix", "strong", "--voters", "a", "--wait", "--timeout", f"{PATIENCE}s")
-    done = subprocess.run(["node", program, a.doors["rest"], b.doors["rest"]], capture_output=True, text=True, timeout=600)
+    (stranger,) = rest_cluster(lab, "z")
+    env = {**os.environ, "FOREIGN_SYNC_TOKEN": ask(stranger, "/set/k/1").headers["upstash-sync-token"]}
+    done = subprocess.run(["node", program, a.doors["rest"], b.doors["rest"]], env=env, capture_output=True, text=True, timeout=600)
     check_equal(done.returncode, 0, done.stdout + done.stderr)
     return f"{done.stdout.count('ok: ')} steps"
 
@@ -74,20 +84,20 @@ def start_nodes_behind_caddy(lab, authority, origin):
         node.doors.update({door: f"{host}:{port}" for door, port in ports.items()})
         node.certificate = authority.client
         nodes.append(node.start())
-    nodes[0].ok("redis", "ACL", "SETUSER", "app", "on", ">secret", "~*", "+@all")
+    nodes[0].ok("redis", "ACL", "SETUSER", "app", "on", ">secret", "~*", "&*", "+@all")
     nodes[0].wait_converged()
     return nodes
 
 
-def write_caddyfile(lab, authority, nodes, port):
+def write_caddyfile(lab, authority, nodes, port, changes=None):
     """The shipped file, with the addresses and files of the test."""
     text = manual.with_names((ROOT / "deploy/caddy/Caddyfile").read_text(), {
         "\tadmin off\n": "\tadmin off\n\tdefault_bind 127.0.0.1\n\tskip_install_trust\n\tocsp_stapling off\n",
         "https://data.example": f"https://data.example:{port}",
         "10.0.0.1:8079 10.0.0.2:8079 10.0.0.3:8079": " ".join(node.doors["rest"] for node in nodes),
         "health_port 7080": f"health_port {nodes[0].doors['http'].split(':')[1]}",
-        "/etc/caddy/site": authority.sign("site", "data.example"),
-        "/etc/caddy/starling": authority.sign("caddy", "--client")})
+        "/etc/caddy/site": authority.sign("site", "data.example", "127.0.0.1"),
+        "/etc/caddy/starling": authority.sign("caddy", "--client"), **(changes or {})})
     check("default_bind" in text and "auto_https off" in text and "reverse_proxy 127." in text, "Caddy stays on the loopback")
     (lab.path / "Caddyfile").write_text(text)
     return lab.path / "Caddyfile"
@@ -115,7 +125,7 @@ def scenario_http3_through_caddy(lab):
     authority, pages, port = Authority(lab), free_address(), free_address().split(":")[1]
     a, b = start_nodes_behind_caddy(lab, authority, f"http://{pages}")
     site = f"https://data.example:{port}"
-    caddy = ["caddy", "run", "--adapter", "caddyfile", "--config", write_caddyfile(lab, authority, (a, b), port)]
+    caddy = ["caddy", "run", "--adapter", "caddyfile", "--config", write_caddyfile(lab, authority, (a, b), port, RARE_CHECKS)]
     curl = ["curl", "-si", "--noproxy", "*", "--http2", "--cacert", authority.client / "ca.crt", "-H", f"Authorization: Bearer {TOKEN}",
             "--resolve", f"data.example:{port}:127.0.0.1", f"{site}/ping"]
     flags = ["--enable-quic", f"--origin-to-force-quic-on=data.example:{port}", "--no-proxy-server",
@@ -141,8 +151,9 @@ def scenario_http3_through_caddy(lab):
         await_event("cart:1")
         a.wait_converged()
         a.kill()
+        check_equal(write("cart:3", retry=False), "OK", "a write that Caddy has to retry")
         b.ok("set", "cart:2", "while the feed is away")
-        eventually(lambda: write("cart:3") == "OK", "a write at the second node")
+        await_event("cart:2")
         await_event("cart:3")
         events = browser.run("return events")
         check_equal(sorted(name for name in events if name != "synced"), ["cart:1", "cart:2", "cart:3", "reset"], "each change once")
@@ -150,6 +161,91 @@ def scenario_http3_through_caddy(lab):
         check_equal({protocol for _, protocol in responses}, {"h3"}, f"the protocols of {responses}")
         check(sum("/changes" in url for url, _ in responses) >= 2, f"the feed has reconnected: {responses}")
     return f"{len(responses)} responses"
+
+
+class Caddy:
+    """A client of Caddy, with a new connection for each request."""
+
+    def __init__(self, process, port, authority):
+        self.process, self.port = process, port
+        self.context = ssl.create_default_context(cafile=authority.client / "ca.crt")
+
+    def open(self, path, body=None):
+        connection = http.client.HTTPSConnection("127.0.0.1", self.port, context=self.context, timeout=PATIENCE)
+        headers = {"Authorization": f"Bearer {TOKEN}", "Connection": "close"}
+        connection.request("POST" if body else "GET", path, body and json.dumps(body), headers)
+        return connection.getresponse()
+
+    def ask(self, *request):
+        """The result, or else the status."""
+        with self.open(*request) as response:
+            return json.load(response)["result"] if response.status == 200 else response.status
+
+    def await_node(self, node):
+        def is_used():
+            with contextlib.suppress(ConnectionError):
+                return f"tcp_port:{node.doors['resp'].split(':')[1]}\r" in str(self.ask("/info/server"))
+
+        eventually(is_used, f"Caddy uses {node.name}")
+
+
+@contextlib.contextmanager
+def behind_caddy(lab, changes=None):
+    need_program("caddy", "caddy")
+    authority, port = Authority(lab), int(free_address().split(":")[1])
+    a, b = start_nodes_behind_caddy(lab, authority, "https://shop.example")
+    file = write_caddyfile(lab, authority, (a, b), port, {f"data.example:{port}": f"127.0.0.1:{port}", **(changes or {})})
+    command = ["caddy", "run", "--adapter", "caddyfile", "--config", file]
+    with running(command, lab.path / "caddy.log", env={"PATH": os.environ["PATH"], "HOME": str(lab.path)}) as process:
+        caddy = Caddy(process, port, authority)
+        caddy.await_node(a)
+        yield caddy, a, b
+
+
+def scenario_caddy_repeats_only_unsent_requests(lab):
+    """Caddy does not repeat a GET whose connection breaks; after a node has died, each request reaches the next one with its own body"""
+    with behind_caddy(lab, RARE_CHECKS) as (caddy, a, b), concurrent.futures.ThreadPoolExecutor(8) as pool:
+        in_flight = pool.submit(caddy.ask, "/blmove/jobs/taken/LEFT/LEFT/5")
+        eventually(lambda: "blocked_clients:1" in a.ok("redis", "INFO", "clients"), "the GET has reached the node")
+        a.ok("redis", "CLIENT", "KILL", "USER", "app")
+        check_equal(in_flight.result(), 502, "the GET")
+        a.kill()
+        words = [f"word {i}" for i in range(16)]
+        check_equal(list(pool.map(lambda word: caddy.ask("/", ["ECHO", word]), words)), words, "requests that Caddy has to retry")
+
+
+def scenario_caddy_prefers_a_node_with_a_leader(lab):
+    """Caddy leaves a node that is cut off from the leader of strong keys, and serves ordinary keys when no node has a leader"""
+    with behind_caddy(lab) as (caddy, a, b):
+        a.ok("strong", "add", "--prefix", "strong", "--voters", "b", "--wait", "--timeout", f"{PATIENCE}s")
+        with cut_off(a):
+            caddy.await_node(b)
+            check_equal(caddy.ask("/", ["INCR", "strong:n"]), 1, "a strong key")
+            b.kill()
+            caddy.await_node(a)
+            check_equal(caddy.ask("/", ["INCR", "n"]), 1, "an ordinary key")
+
+
+def scenario_caddy_and_a_node_that_hangs(lab):
+    """Caddy gives up a request and a stream at a node that hangs"""
+    changes = {"read_timeout 30s": "read_timeout 6s", "keepalive 10s": "keepalive off", "health_timeout 2s": "health_timeout 5s"}
+    with behind_caddy(lab, changes) as (caddy, a, b), caddy.open("/changes") as stream:
+        freeze(a.process)
+        try:
+            check_equal(caddy.ask("/", ["SET", "k", "old"]), 504, "a request that waits for the TLS handshake")
+            with contextlib.suppress(http.client.IncompleteRead):
+                stream.read()  # a timeout if the stream stays open
+            caddy.await_node(b)
+        finally:
+            a.process.send_signal(signal.SIGCONT)
+        check_contains((lab.path / "caddy.log").read_text(), "TLS handshake timeout", "the cause")
+
+
+def scenario_caddy_stops(lab):
+    """Caddy stops although a stream is open"""
+    with behind_caddy(lab) as (caddy, _, _), caddy.open("/subscribe/c"):
+        caddy.process.terminate()
+        caddy.process.wait(PATIENCE)
 
 
 def scenario_edge_function(lab):
