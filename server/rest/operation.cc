@@ -1,6 +1,7 @@
 #include "server/rest/operation.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -89,7 +90,8 @@ class CommandWriter {
                                               " arguments; send less at a time"});
     }
     if (count_++ == 0 && operation_.kind != Kind::subscription) {
-      TRY(check_name(word));
+      command_ = resp::find_command(word);
+      TRY(check_name(command_, word));
     }
     append_resp_word(words_, word);
     return {};
@@ -106,9 +108,15 @@ class CommandWriter {
     return {};
   }
 
+  // True if the current command has fewer words than its arity requires.
+  [[nodiscard]] bool lacks_arguments() const {
+    return command_ != nullptr && std::cmp_less(count_, std::abs(command_->arity));
+  }
+
  private:
-  static std::expected<void, Refusal> check_name(std::string_view name) {
-    const resp::CommandInfo* const command = resp::find_command(name);
+  // A refusal fails the whole request: the commands behind a SELECT or MULTI rely on it.
+  static std::expected<void, Refusal> check_name(const resp::CommandInfo* command,
+                                                 std::string_view name) {
     if (command != nullptr && command->has(resp::flag::per_connection)) {
       return bad_request("'" + std::string(command->name) +
                          "' needs a Redis connection; over HTTP, use /multi-exec for a "
@@ -125,6 +133,7 @@ class CommandWriter {
   std::string words_;      // of the current command
   std::size_t count_ = 0;  // of these words
   std::size_t all_words_ = 0;
+  const resp::CommandInfo* command_ = nullptr;  // the current one; null if it is unknown
 };
 
 // Reads ["SET","k",1], or an array of such commands, without building a tree. Numbers keep their
@@ -236,6 +245,11 @@ std::expected<Operation, Refusal> from_url(const Url& url, const HttpRequest& re
     for (const Parameter& parameter : parameters_of(url.query)) {
       if (parameter.name == "_token") {
         return bad_request("only /changes takes _token; send the header Authorization");
+      }
+      if (writer.lacks_arguments()) {
+        return bad_request(
+            "the command lacks an argument, and the parameters of a URL are only options; for an "
+            "empty value, end the path with a '/'");
       }
       TRY(writer.add(parameter.name));
       if (parameter.value) {
