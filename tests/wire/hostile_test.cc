@@ -219,7 +219,8 @@ TEST_CASE("unknown kinds of messages are named as such") {
     REQUIRE_FALSE(got.has_value());
     CHECK(got.error() == CodecError::unknown_message);
   }
-  const auto got = decode_peer(message_of({struct_pointer(0, 1, 1), 18, 0}));
+  constexpr std::uint64_t next_kind = std::variant_size_v<PeerMessage>;
+  const auto got = decode_peer(message_of({struct_pointer(0, 1, 1), next_kind, 0}));
   REQUIRE_FALSE(got.has_value());
   CHECK(got.error() == CodecError::unknown_message);
 }
