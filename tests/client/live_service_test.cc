@@ -130,6 +130,7 @@ TEST_CASE("a pop waits for an element, and other calls do not wait behind it") {
     pushed.get();
     pushed = soon([&] { CHECK(list.push_left("z").has_value()); });
     CHECK(list.move_to(key + ":taken", ListSide::left, ListSide::right, 30s) == "z");
+    pushed.get();
     CHECK(a.list(key + ":taken").remove("z") == 1);
   }
   REQUIRE(a.string("no list").set("v").has_value());
@@ -156,6 +157,7 @@ TEST_CASE("a consumer group hands out entries, and another consumer claims the p
     CHECK(first[0].fields == fields);
     added = soon([&] { CHECK(stream.add("c", "3").value() > first[0].id); });
     const auto second = stream.read(first[0].id, 5, 30s).value();
+    added.get();
     CHECK(second.at(0).fields == Fields{{"c", "3"}});
     CHECK(stream.latest(1) == second);
     CHECK(stream.read({}, 1) == first);
