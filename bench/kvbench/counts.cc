@@ -42,8 +42,9 @@ constexpr std::array tolerances{Tolerance{"rows", 1.02, 0.01}, Tolerance{"log_by
                                 Tolerance{"dirty_key_bytes", 1.03, 2},
                                 Tolerance{"clean_key_bytes", 1.03, 2}};
 
-// A kvd under callgrind. Compactions do not count, because RocksDB decides when they run. Nor do
-// the return of freed memory, and INFO, which polls for the end of a checkpoint.
+// A kvd under callgrind. Compactions do not count, because RocksDB decides when they run. Nor does
+// the search for the next deadline, which skips deleted rows until a compaction has run. Nor do the
+// return of freed memory, and INFO, which polls for the end of a checkpoint.
 class ProfiledNode {
  public:
   explicit ProfiledNode(const Context& context)
@@ -71,6 +72,7 @@ class ProfiledNode {
                        "--toggle-collect=rocksdb::DBImpl::BackgroundCallCompaction*",
                        "--toggle-collect=*::info(starling::resp::Call&)",
                        "--toggle-collect=starling::HeapSweep::run_for*",
+                       "--toggle-collect=starling::replica::ExpiryQueue::take_rows*",
                        "--collect-atstart=yes",
                        pipes_flag_,
                        nursery_.kvd()};
