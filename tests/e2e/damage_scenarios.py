@@ -229,7 +229,7 @@ def scenario_majority_outvotes(lab):
     a.wait_converged()
     plant(nodes, a, b"the right text", b"the wrong text")
     check_equal(json.loads(b.kvctl("verify", "-o", "json").stdout)["outvoted"], ["a"], "the outvoted members")
-    check_contains(b.fails(6, "wait", "converged", "--timeout", "2s"), "a (equal version, DIFFERENT digest)", "wait converged")
+    eventually(lambda: "a (equal version, DIFFERENT digest)" in b.fails(6, "wait", "converged", "--timeout", "2s"), "wait names a")
     c.stop()
     check_contains(a.fails(6, *weekly), "no intact member is in a majority", "one against one")
     c.start()

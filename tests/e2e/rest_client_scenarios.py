@@ -115,9 +115,14 @@ START_CLIENT = """const [url, token] = arguments;
     });"""
 
 
-@in_own_network
 def scenario_http3_through_caddy(lab):
     """the shipped Caddyfile: Chromium speaks h3, and its writes and its feed go on when their node is killed"""
+    installed()  # a network of its own reaches no registry
+    return run_chromium_through_caddy(lab)
+
+
+@in_own_network
+def run_chromium_through_caddy(lab):
     need_program("caddy", "caddy")
     (lab.path / "site").mkdir()
     (lab.path / "site/index.html").write_text(CLIENT_PAGE)

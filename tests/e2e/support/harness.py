@@ -148,6 +148,8 @@ def free_address():
     """An address with a free port."""
     while True:
         port = PORTS[next(NEXT_PORT) % len(PORTS)]
+        if port == 10080:  # browsers and fetch() refuse to connect to it
+            continue
         with contextlib.suppress(OSError), socket.create_server(("127.0.0.1", port)):
             return f"127.0.0.1:{port}"
 
