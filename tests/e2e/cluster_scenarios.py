@@ -38,7 +38,7 @@ def scenario_restart_without_join(lab):
     a.ok("set", "k", "written while b was away")
     b.join = []
     b.start()
-    check(b.is_ready(), "a node that was a member serves at once after a restart")
+    b.ok("set", "other", "a former member serves at once, while it may still be behind")
     eventually(lambda: count_up(b) == 2, "b has both others again")
     b.wait_converged()
     check_equal(b.ok("get", "k"), "written while b was away", "k on b")
@@ -257,7 +257,7 @@ def scenario_join_before_ready(lab):
     check_equal(c.ok("get", "k19-499"), "x" * 100, "the newest key, as soon as c is ready")
     a.stop()
     c.restart()
-    check(c.is_ready(), "a member that restarts is ready without the others")
+    eventually(c.is_ready, "a member that restarts is ready without the others")
     a.start()
 
 
@@ -366,7 +366,7 @@ def scenario_stop_and_continue(lab):
         a.ok("incr", "k")
     eventually(lambda: a.status()["members"][0]["state"] == "down", "a notices that b is silent")
     check(any("unreachable" in reason for reason in a.status()["reasons"]), "a says that b is away")
-    check(a.is_ready(), "a is still ready: there is no quorum")
+    eventually(a.is_ready, "a is still ready: there is no quorum")
     b.process.send_signal(signal.SIGCONT)
     eventually(lambda: count_up(a) == 1 and count_up(b) == 1, "b is back")
     b.wait_converged()

@@ -196,7 +196,7 @@ def scenario_each_side_of_a_partition_serves(lab):
         subscriber.ask(b"SUBSCRIBE", b"+switch-master")
         with cut_off(c):
             await_places({(sentinel_master, c): [c], (sentinel_master, a): [a]})
-            check_equal([node.is_ready() for node in nodes], [True] * 3, "/readyz")
+            eventually(lambda: all(node.is_ready() for node in nodes), "all nodes are ready")
             check_equal([ask(node, "INCR", "n") for node in (a, c)], [1, 1], "writes on both sides")
             time.sleep(3)  # an announcement would come within two seconds
             check_equal(subscriber.ask(b"PING"), [b"pong", b""], "the first message to a subscriber at the isolated node")

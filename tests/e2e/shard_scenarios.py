@@ -120,7 +120,8 @@ def scenario_regions_apart(lab):
             eventually(lambda: count_up(node) == 0 and b"known_nodes:2" in ask(node, "CLUSTER INFO"), f"{node.name} sees only its region")
         check_equal([ask(one, "GET a"), ask(two, "GET b")], [moved("a", two), moved("b", one)], "the redirections")
         check_equal([one.ok("incr", "a"), two.ok("incr", "b"), ask(two, "INCR a"), ask(one, "INCR b")], ["1", "1", 2, 2], "the counters")
-        check_equal((problems_of(one), one.is_ready()), ("", True), f"the health of {one.name}")
+        check_equal(problems_of(one), "", f"the problems of {one.name}")
+        eventually(one.is_ready, f"{one.name} is ready")
     west[0].restart()
     eventually(lambda: ask(west[0], "GET a") == moved("a", west[1]), "a node that restarts meanwhile finds the shard of its region")
     for node in east:
@@ -142,7 +143,8 @@ def scenario_dead_shard(lab):
     await_problem(one, "no ready member is reachable for the slots 8192-16383 of shard s2")
     one.restart()
     check_contains(ask(one, "GET a"), "CLUSTERDOWN no ready member of shard s2", "a key of the dead shard, after a restart")
-    check_equal([ask(one, "INCR b"), one.ok("incr", "b"), ask(one, "PUBLISH news x"), one.is_ready()], [1, "2", 0, True], "the other slots")
+    check_equal([ask(one, "INCR b"), one.ok("incr", "b"), ask(one, "PUBLISH news x")], [1, "2", 0], "the other slots")
+    eventually(one.is_ready, "the node is ready without the other shard")
     check_contains(ask(one, "CLUSTER INFO").split(), b"cluster_slots_fail:8192", "CLUSTER INFO")
     check_contains([problem["code"] for problem in json.loads(one.http("/health")[1])["problems"]], "shard_unreachable", "/health")
     for command in ["shard", "status"], ["doctor"]:

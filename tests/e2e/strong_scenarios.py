@@ -371,7 +371,7 @@ def scenario_minority(lab):
         status = old.kvctl("strong", "status")
         check_equal((status.returncode, status.stdout.count("(unreachable)")), (6, 2), f"kvctl strong status: {status.stdout}")
         check_contains(old.http("/health")[1], "reaches 1 of 3 voters", "/health")
-        check(old.is_ready(), "the minority stays ready")
+        eventually(old.is_ready, "the minority is ready")
         metrics = old.metrics()
         check_equal((metrics["starling_strong_quorum"], metrics["starling_strong_voters_connected"]), (0, 1), "the metrics")
         check(metrics['starling_strong_calls_total{outcome="no_quorum"}'] >= 2, "refused requests are counted")

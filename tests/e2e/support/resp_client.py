@@ -79,11 +79,13 @@ def kind_of(reply):
 
 
 class Connection:
-    def __init__(self, address, protocol):
+    def __init__(self, address, protocol, tls_context=None):
         self.address, self.protocol = address, protocol
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host.strip("[]"), int(port)), PATIENCE)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls_context:
+            self.socket = tls_context.wrap_socket(self.socket, server_hostname=host)
         self.bytes, self.at = b"", 0
         if protocol == 3:
             greeting = self.ask(b"HELLO", b"3")
