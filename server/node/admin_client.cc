@@ -61,7 +61,7 @@ void AdminClient::ask(const http::AdminQuery& query, Done done) {
   const auto user = redis_.users().find(query.user);
   if (!user) {
     done(std::unexpected(http::CoreRefusal{"this user does not exist any more", true}));
-  } else if (!resp::may_use_database(*user, query.db)) {
+  } else if (!user->may_use_database(query.db)) {
     done(std::unexpected(
         http::CoreRefusal{"this user has no permission to use this database", true}));
   } else if (query.kind == conflicts) {

@@ -152,6 +152,20 @@ def scenario_changes_apart(lab):
     eventually(has_ended, "the connection of the removed user at b ends")
 
 
+def scenario_revocation_of_an_unseen_grant(lab):
+    """a revocation holds although its node has not seen the grant, so that it changes nothing there"""
+    a, b = lab.cluster("a", "b")
+    connection(a).ask(b"ACL", b"SETUSER", b"x", b"on", b">pw", b"~*", b"+get")
+    converge(a, b)
+    a.ok("partition")
+    connection(a).ask(b"ACL", b"SETUSER", b"x", b"+flushall")
+    check_equal(connection(b).ask(b"ACL", b"SETUSER", b"x", b"-flushall"), OK, "the revocation")
+    a.ok("heal")
+    converge(a, b)
+    for node in a, b:
+        eventually(lambda: is_error(connection(node, b"x", b"pw").ask(b"FLUSHALL")), f"{node.name} refuses FLUSHALL")
+
+
 def scenario_way_in(lab):
     """locked out: a restart with --default-password-file lets the operator in again; a users file of Redis is taken over"""
     file = lab.path / "users.acl"

@@ -56,20 +56,6 @@ std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Comm
   return refusal_of(user, *find_subcommand(*find_command(words[0]), words[1]), words);
 }
 
-// True for a user with a rule such as `+select|3`.
-bool is_limited_to_databases(const User& user) {
-  constexpr int redis_databases = 16;
-  const CommandInfo& select = *find_command("select");
-  const auto may_select = [&](std::string_view db) {
-    return user.check(select, std::array{select.name, db}).denial == Denial::none;
-  };
-  bool has_rule = false;
-  for (int db = 0; db < redis_databases && !has_rule; ++db) {
-    has_rule = may_select(std::to_string(db));
-  }
-  return has_rule && !may_select("");
-}
-
 bool is_anonymous(const User& user) {
   return user.name == "default" && std::ranges::count(user.flags(), "nopass") > 0;
 }
@@ -83,14 +69,11 @@ std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::C
   const bool is_of_mirror =
       (command.code == CommandCode::get || command.code == CommandCode::set) &&
       is_upload_count(command.db, command.key);
-  if ((command.db == 0 && !is_of_cluster) || is_of_mirror || !is_limited_to_databases(user)) {
+  if (is_of_mirror ||
+      (is_of_cluster ? !user.is_limited_to_databases() : user.may_use_database(command.db))) {
     return std::nullopt;
   }
   const std::string db = std::to_string(command.db);
-  const std::array<std::string_view, 2> words{"select", db};
-  if (!is_of_cluster && user.check(*find_command(words[0]), words).denial == Denial::none) {
-    return std::nullopt;
-  }
   const std::string what = command.code == CommandCode::begin_restore ? "restore a backup"
                            : is_of_cluster                            ? "read all databases"
                                                                       : "use the database " + db;
@@ -172,13 +155,8 @@ std::string_view native_name(const wire::Request& request) {
   return info == nullptr ? "unknown" : info->name;
 }
 
-bool may_use_database(const User& user, std::uint8_t db) {
-  return !refusal_of_database(user, {CommandCode::get, db, {}, {}, 0});
-}
-
 bool may_see_data(const User& user) {
-  return may_see_status(user) && !is_limited_to_databases(user) &&
-         user.may_read_any_key(*find_command("crdt.conflicts"));
+  return may_see_status(user) && user.may_read_all_databases(*find_command("crdt.conflicts"));
 }
 
 bool may_see_status(const User& user) {

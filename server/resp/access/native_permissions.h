@@ -36,8 +36,6 @@ void note_denial(Server& server, std::string_view reason, std::string object, st
 inline constexpr std::string_view status_command =
     wire::native_command(wire::CommandCode::status).permission;
 [[nodiscard]] bool may_see_status(const User& user);
-// False if a rule such as `+select|3` keeps the user out.
-[[nodiscard]] bool may_use_database(const User& user, std::uint8_t db);
 // True if the user may read status, conflicts and all keys.
 [[nodiscard]] bool may_see_data(const User& user);
 

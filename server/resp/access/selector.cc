@@ -207,6 +207,10 @@ bool Selector::allows_first_argument(std::size_t command, std::string_view argum
   return found != first_arguments_.end() && has_argument(found->second, argument);
 }
 
+bool Selector::limits_first_argument(const CommandInfo& info) const {
+  return first_arguments_.contains(CommandCatalog::get().number(info));
+}
+
 bool Selector::allows_all_keys(KeyUse use) const {
   return all_keys_ || std::ranges::any_of(keys_, [&](const Pattern& pattern) {
            return pattern.allows(use) && pattern.text == "*";

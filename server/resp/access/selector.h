@@ -55,6 +55,8 @@ class Selector {
   }
   [[nodiscard]] bool allows_all_keys(KeyUse use) const;  // by ~*, %R~* or %W~*
   [[nodiscard]] bool allows_key(std::string_view key, KeyUse use) const;
+  // True if the command is allowed only with some first arguments, as by "+select|0".
+  [[nodiscard]] bool limits_first_argument(const CommandInfo& info) const;
   // `is_pattern`: a pattern must be among the rules, letter by letter.
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
 

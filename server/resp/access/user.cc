@@ -1,6 +1,7 @@
 #include "server/resp/access/user.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "common/try.h"
@@ -193,6 +194,22 @@ bool User::may_use_any_key(const CommandInfo& info, KeyUse use) const {
     AccessRequest request(info, {&name, 1});
     return selector.allows_all_keys(use) && selector.check(request).denial == Denial::none;
   });
+}
+
+bool User::is_limited_to_databases() const {
+  const CommandInfo& select = *find_command("select");
+  const auto has_rule = [&](const Selector& one) { return one.limits_first_argument(select); };
+  return std::ranges::any_of(selectors, has_rule) &&
+         check(select, {&select.name, 1}).denial != Denial::none;
+}
+
+bool User::may_use_database(std::uint8_t db) const {
+  if (db == 0 || !is_limited_to_databases()) {
+    return true;
+  }
+  const std::string number = std::to_string(db);
+  const std::array<std::string_view, 2> words{"select", number};
+  return check(*find_command(words[0]), words).denial == Denial::none;
 }
 
 bool User::may_read_key(const CommandInfo& info, std::string_view key) const {

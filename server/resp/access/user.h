@@ -52,6 +52,13 @@ struct User {
   }
   // For a command that shows keys without naming them.
   [[nodiscard]] bool may_read_key(const CommandInfo& info, std::string_view key) const;
+  // True for a user with a rule such as `+select|3`. It may use database 0 and the named ones.
+  [[nodiscard]] bool is_limited_to_databases() const;
+  [[nodiscard]] bool may_use_database(std::uint8_t db) const;
+  // For a command that shows keys of all databases.
+  [[nodiscard]] bool may_read_all_databases(const CommandInfo& info) const {
+    return may_read_any_key(info) && !is_limited_to_databases();
+  }
   [[nodiscard]] bool allows_channel(std::string_view channel, bool is_pattern) const;
 
   [[nodiscard]] std::vector<std::string_view> flags() const;  // "on", "nopass"

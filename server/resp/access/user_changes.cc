@@ -106,10 +106,13 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
       must_wait = true;
       return;
     }
+    // A client's rule is written although it changes nothing here: it may revoke a grant that this
+    // node has not seen. The node's own rules are repeated at each start.
     const auto texts = versions.find(name);
-    const bool is_same = known && known->describe() == user.describe() &&
-                         (texts == versions.end() || texts->second.size() == 1);
-    if (problem.empty() && !only_try && !is_same) {
+    const bool is_needless = known && known->describe() == user.describe() &&
+                             (texts == versions.end() ||
+                              (call.session.auth().is_trusted() && texts->second.size() == 1));
+    if (problem.empty() && !only_try && !is_needless) {
       store.write(user);
       call.session.audit("ACL SETUSER " + user.name);
     }

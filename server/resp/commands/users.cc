@@ -159,27 +159,24 @@ bool has_users_file(const Call& call) {
   return false;
 }
 
-// False if the file would open a cluster that needs a login. Such a cluster keeps its user
-// `default` if the file has none, where Redis resets it.
-bool replace_users(UserStore& store, UserMap users) {
+// False if the file would open a cluster that needs a login. The user `default` stays as it is if
+// the file has none, where Redis gives it all permissions.
+bool replace_users(UserStore& store, const UserMap& users) {
   const UserMap before = users_of(store.read());
-  const User& present = before.at(std::string(name_of_default_user));
-  const User& next =
-      users.emplace(present.name, present.is_open() ? User::usual_default() : present)
-          .first->second;
-  if (next.is_open() && !present.is_open()) {
+  const std::string default_name(name_of_default_user);
+  const auto new_default = users.find(default_name);
+  if (new_default != users.end() && new_default->second.is_open() &&
+      !before.at(default_name).is_open()) {
     return false;
   }
   for (const auto& [name, user] : before) {
-    if (!users.contains(name)) {
+    if (!users.contains(name) && name != default_name) {
       store.remove(name);
     }
   }
+  // An unchanged user is written, too: that revokes the grants that this node has not seen.
   for (const auto& [name, user] : users) {
-    const auto known = before.find(name);
-    if (known == before.end() || known->second.describe() != user.describe()) {
-      store.write(user);
-    }
+    store.write(user);
   }
   return true;
 }
@@ -201,7 +198,10 @@ void load_users(Call& call) {
   WantedKeys wanted(call);
   auto users = parse_users_file(
       *text, [&](std::string_view password) { return tools.digest(password); },
-      [&](const User& user) { return wanted.of(user); });
+      [&](const User& user) {
+        const auto stored = call.server.users().find(user.name);  // keeps its salt
+        return wanted.of(stored && user.passwords.empty() ? *stored : user);
+      });
   if (wanted.must_wait()) {
     return;
   }

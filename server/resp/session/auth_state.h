@@ -27,6 +27,7 @@ class AuthState {
   void log_in(std::shared_ptr<const User> user);
   void log_out();
   void trust();  // a session of the node itself has all permissions for ever
+  [[nodiscard]] bool is_trusted() const { return is_trusted_; }
   // Closes the session if its user was removed, has changed since a provisional login, or has lost
   // the permission for one of its subscriptions.
   void users_changed();

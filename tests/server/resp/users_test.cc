@@ -367,6 +367,29 @@ TEST_CASE("ACL LOAD opens no node that needs a login") {
   }
 }
 
+TEST_CASE("ACL LOAD keeps the limits of a user default that needs no password") {
+  ServerWithUsers server;
+  server.redis.ask("ACL SETUSER default -get");
+  server.tools.file_name = "users.acl";
+  server.tools.file = "user app on >pw +@read\n";
+  CHECK(server.redis.ask("ACL LOAD") == "OK");
+  CHECK(Guest(server.redis).sends("GET k").hears().starts_with("-NOPERM"));
+}
+
+TEST_CASE("a user that is limited to some databases reaches no other by any command") {
+  for (const std::string rule : {"+select|3", "+select|20"}) {
+    ServerWithUsers server;
+    server.redis.ask("ACL SETUSER ada on >pw ~* +@all -select " + rule);
+    Guest ada(server.redis);
+    CHECK(ada.sends("AUTH ada pw").hears() == "OK");
+    CHECK(ada.sends("SET k v").hears() == "OK");
+    for (const char* line : {"SELECT 5", "COPY k k DB 5", "MOVE k 5", "CRDT.CONFLICTS"}) {
+      CHECK_MESSAGE(ada.sends(line).hears().starts_with("-NOPERM"), line);
+    }
+    CHECK(ada.sends("COPY k k DB 3").hears().starts_with("-NOPERM") == (rule != "+select|3"));
+  }
+}
+
 TEST_CASE("changes of users and flushes are logged with their user, unless they do not happen") {
   ServerWithUsers server;
   server.redis.ask("ACL SETUSER ada on >pw ~* +@all");
