@@ -163,3 +163,20 @@ def scenario_events_of_hidden_keys(lab):
     ends = [event for event in heard if event[1] in (b"del", b"expired")]
     check_equal(ends, [(b"k1", b"expired"), *((key, b"del") for key in (b"k2", b"k3", b"k4", b"k5"))], "events")
     check("header" not in a.kvctl("explain", "k5").stdout, "the header of a hash has outlived its last field")
+
+
+def scenario_ttls_of_a_deleted_large_hash(lab):
+    """a new field does not get the TTL that a deleted hash has left on the disk"""
+    a, b = lab.cluster("a", "b")
+    here, there = Door(a.doors["resp"]), Door(b.doors["resp"])
+    await_field_deadlines(here)
+    fields = [f"f{number}" for number in range(5000)]
+    here.run(["HSET", "g", *(word for field in fields for word in (field, 1))])
+    a.wait_converged()
+    with cut_off(b):
+        here.run(["HEXPIRE", "g", 3600, "FIELDS", len(fields), *fields])
+        there.run("DEL g")
+    a.wait_converged()
+    here.run("SAVE")
+    here = Door(a.restart("--no-preload").doors["resp"])
+    check_equal(here.run("HSET g f1 new", "HTTL g FIELDS 1 f1"), [1, [-1]], "the new field and its TTL")

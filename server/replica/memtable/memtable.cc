@@ -184,14 +184,14 @@ StoreResult<MemTable::Look> MemTable::look(const ObjectKey& object) {
     }
   }
   Look look;
-  bool has_cold_fields = false;
+  bool may_have_cold_deadlines = false;  // of fields; deleted ones may have left theirs
   if (look_at_single_cells(entry.cells, look) || !is_complete) {
     const auto counts = TRY(element_counts_.of(entry));
     look.types |= types_with_items(counts);
     look.list_elements = counts.list_elements;
-    has_cold_fields = !is_complete && counts.fields > 0;
+    may_have_cold_deadlines = !is_complete && (counts.fields > 0 || look.types == 0);
   }
-  if (look.first_field_ends || has_cold_fields) {
+  if (look.first_field_ends || may_have_cold_deadlines) {
     const auto first = TRY(indexes_.field_deadlines.first_end(object));
     look.first_field_ends = first ? first : look.first_field_ends;
   }

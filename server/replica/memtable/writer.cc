@@ -37,6 +37,14 @@ CellView put_changed(CellEditor& edit, const Cells& cells, Cells::Found place, N
   return now;
 }
 
+bool has_field_deadline(const Cells& cells) {
+  if (cells.last_kind() < CellKind::hash_field) {
+    return false;
+  }
+  const Cells::Position at = cells.lower_bound(CellName::first_at(CellKind::field_deadline));
+  return cells.kind(at) == CellKind::field_deadline;
+}
+
 }  // namespace
 
 void Writer::apply(const CellKey& key, const CellOp& op) {
@@ -80,7 +88,7 @@ void Writer::apply(const CellKey& key, const CellOp& op) {
   }
   table_.indexes().note_change(key, now);
   if (is_deadline(name.kind())) {
-    follow_deadline(key, before_ms, now);
+    follow_deadline(cells, key, before_ms, now);
   } else if (is_element(name.kind()) && cells.has_directory()) {
     follow_element(cells, key, before, now.presence());
   }
@@ -168,8 +176,8 @@ void Writer::add_to_filter(const Cells& cells, const CellKey& key) {
 }
 
 // Notes when expiry has to look at the key again.
-void Writer::follow_deadline(const CellKey& key, std::optional<std::int64_t> before_ms,
-                             const CellView& cell) {
+void Writer::follow_deadline(const Cells& cells, const CellKey& key,
+                             std::optional<std::int64_t> before_ms, const CellView& cell) {
   ExpiryQueue& queue = table_.expiry_queue();
   if (const auto now_ms = before_ms ? plain_index_time(cell.bytes) : std::nullopt;
       now_ms && queue.covers(*before_ms, *now_ms)) {
@@ -179,6 +187,9 @@ void Writer::follow_deadline(const CellKey& key, std::optional<std::int64_t> bef
   if (cell.kind() == CellKind::deadline) {
     queue.set(key.object, unix_ms);
     unix_ms = table_.indexes().field_deadlines.first_known(key.object);
+    if (!unix_ms && has_field_deadline(cells)) {
+      unix_ms = 0;  // `set` has replaced their hint, so expiry must look now
+    }
   }
   if (unix_ms) {
     queue.set_earlier(key.object, *unix_ms);

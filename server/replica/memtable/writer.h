@@ -28,8 +28,8 @@ class Writer {
   [[nodiscard]] bool has_no_row(const Cells& cells, const CellKey& key, const CellOp& op) const;
   [[nodiscard]] bool hides_row(const CellKey& key, const CellOp& op) const;
   void add_to_filter(const Cells& cells, const CellKey& key);
-  void follow_deadline(const CellKey& key, std::optional<std::int64_t> before_ms,
-                       const CellView& cell);
+  void follow_deadline(const Cells& cells, const CellKey& key,
+                       std::optional<std::int64_t> before_ms, const CellView& cell);
   void follow_element(const Cells& cells, const CellKey& key, Presence before, Presence now);
 
   MemTable& table_;

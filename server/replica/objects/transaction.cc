@@ -271,10 +271,16 @@ void Transaction::keep_in_one_entry(const std::function<void()>& write) {
   request_.has_parts = had_parts;
 }
 
-void Transaction::part() {
+void Transaction::part(const CellKey* next) {
   constexpr std::size_t max_bytes = 256u << 10;
+  const auto continues_item = [&] {
+    return next != nullptr && !ops_.empty() && ops_.back().key.object == next->object &&
+           ops_.back().key.cell.subkey() == next->cell.subkey() &&
+           ops_.back().key.cell.kind() != next->cell.kind();
+  };
   if (spend(1) && writes_parts() && walks_ == 0 &&
-      (ops_.size() >= request_.long_run->ops_per_part() || bytes_ >= max_bytes)) {
+      (ops_.size() >= request_.long_run->ops_per_part() || bytes_ >= max_bytes) &&
+      !continues_item()) {
     if (mutant("part_drops_op")) {
       ops_.pop_back();
     }

@@ -407,11 +407,12 @@ class Transaction {
   void stop_too_large();
   void note_written();
   // Called before each op. If a long command has enough ops for an entry, writes that entry.
-  void part();
+  // The cells of one field or member stay in one entry; `next` is the cell of the coming op.
+  void part(const CellKey* next = nullptr);
   void write_part();
   // Called before each op on a cell.
   void prepare_write(const CellKey& key) {
-    part();
+    part(&key);
     if (!hidden_.empty() && !is_hiding_) [[unlikely]] {
       write_hidden_before(key);
     }

@@ -95,9 +95,7 @@ std::size_t string_size(const Object& object) {
 }
 
 void store_bits(Object& object, Bits bits) {
-  Payload bytes = std::move(bits.own());
-  object.create(ObjectType::string);
-  CountedRegister::assign_string(object, std::move(bytes));
+  CountedRegister::rewrite_string(object, std::move(bits.own()));
 }
 
 // Reads a bit offset. In BITFIELD "#2" means two fields of `field_bits` bits.

@@ -491,8 +491,7 @@ void write_patch(Call& call, Object& object, std::string_view text, std::size_t 
   if (becomes_raw) {
     call.server.raw_strings().changed(object.key(), value);
   }
-  object.create(ObjectType::string);
-  CountedRegister::assign_string(object, std::move(value));
+  CountedRegister::rewrite_string(object, std::move(value));
   call.reply.integer(size);
 }
 

@@ -46,6 +46,17 @@ TEST_CASE("expiry deletes ended fields, and tells what is left of the others") {
   CHECK(ops() == after);
 }
 
+TEST_CASE("expiry finds the field of a new hash that also gets a TTL of its own") {
+  TestServer redis;
+  CHECK(redis.ask("HSETEX old PX 100 FIELDS 1 f v") == "1");
+  CHECK(redis.ask("EXPIRE old 1000") == "1");
+  CHECK(redis.ask("RENAME old h") == "OK");
+  for (int i = 0; i < 10; ++i) {
+    redis.backend.pass_ms(100);
+  }
+  CHECK(redis.ask("DBSIZE") == "0");
+}
+
 TEST_CASE("expiry catches up at once if a command has had to hide many fields") {
   TestServer redis;
   constexpr int count = 3000;

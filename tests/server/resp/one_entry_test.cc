@@ -18,7 +18,8 @@ using Commands = std::vector<std::string_view>;
 
 // A client of a node. It is destroyed before the node restarts.
 struct Client {
-  explicit Client(MemoryNode& node) : node(node), server(node, {}), session(server, "c", "s") {}
+  explicit Client(MemoryNode& node, resp::Options options = {})
+      : node(node), server(node, std::move(options)), session(server, "c", "s") {}
 
   MemoryNode& node;
   resp::Server server;
@@ -74,6 +75,35 @@ void check_family(const Commands& before, const Commands& commands,
     Client client(node);
     for (const Shown& one : shown) {
       CHECK_MESSAGE(client.ask(one.question) == one.answer, one.question, " after a restart");
+    }
+  }
+}
+
+TEST_CASE("a crash in a long command leaves each field old or new, with its increments and TTL") {
+  for (const std::string_view command : {"HSET h a 99 b 99 c 99", "HDEL h a b c"}) {
+    bool has_ended = false;
+    for (int turns = 0; !has_ended; ++turns) {
+      MemoryNode node;
+      Client(node).run({"HSET h a 10 b 10 c 10", "HINCRBY h a 5", "HINCRBY h b 5", "HINCRBY h c 5",
+                        "HEXPIRE h 1000 FIELDS 3 a b c"},
+                       Manner::one_by_one);
+      {
+        Client client(node, in_small_turns());
+        client.send(request(words(command)));
+        for (int turn = 0; turn < turns && client.session.runs_long_command(); ++turn) {
+          client.server.resume();
+          node.end_tick();
+        }
+        has_ended = !client.session.runs_long_command();
+      }
+      node.restart();
+      Client client(node);
+      for (const std::string field : {"a", "b", "c"}) {
+        const std::string value = client.ask("HGET h " + field);
+        const bool has_ttl = !client.ask("HTTL h FIELDS 1 " + field).contains('-');
+        CAPTURE(command);
+        CHECK_MESSAGE((has_ttl ? value == "'15'" : value == "'99'" || value == "nil"), value);
+      }
     }
   }
 }

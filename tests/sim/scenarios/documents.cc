@@ -5,6 +5,7 @@
 
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/state_transfers.h"
+#include "tests/sim/scenarios/strong_stage.h"
 #include "tests/sim/scenarios/two_sides.h"
 
 namespace starling::sim {
@@ -102,7 +103,25 @@ void lost_subtree_is_noted(Stage& stage) {
   }
 }
 
+void bitmap_becomes_string(Stage& stage) {
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 20, .longest_pause_us = 200 * ms, .is_steady = true};
+  add_nodes(stage, 2);
+  (void)stage.redis(0, "SET bits " + std::string(8000, 'x') + " EX 1000");
+  (void)stage.redis(0, "SETBIT bits 7 1");
+  stage.settle();
+  const LaterAnswer appended = stage.begin(0, "APPEND bits y");
+  for (int turn = 0; turn < 1000 && !*appended; ++turn) {
+    stage.expect_redis(1, "EXISTS bits", std::int64_t{1});
+    stage.run(20 * ms);
+  }
+  stage.settle();
+  stage.expect_redis(1, "STRLEN bits", std::int64_t{8001});
+}
+
 constexpr std::array rows_of_documents = {
+    Scenario{"bitmap_becomes_string", "a peer never lacks a large bitmap that APPEND rewrites",
+             bitmap_becomes_string},
     Scenario{"orphans_of_subtree", "edits inside deleted and replaced values leave no cells",
              orphans_of_subtree},
     Scenario{"orphans_of_flush", "edits of a flushed document leave no cells", orphans_of_flush},

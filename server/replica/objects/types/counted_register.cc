@@ -71,6 +71,17 @@ void CountedRegister::assign_string(const Object& object, Payload bytes) {
   tx.assign(object.cell(CellKind::string_register), std::move(bytes));
 }
 
+// The chunks of a bitmap may go in several entries, so the new text must come first.
+void CountedRegister::rewrite_string(Object& object, Payload bytes) {
+  const auto write = [&] { assign_string(object, std::move(bytes)); };
+  if (object.is_bitmap()) {
+    object.replace_keeping_ttl(ObjectType::string, write);
+  } else {
+    object.create(ObjectType::string);
+    write();
+  }
+}
+
 bool CountedRegister::assign_field(const Object& object, std::string_view name, Payload bytes) {
   Transaction& tx = object.transaction();
   object.hide_if_ended(name);

@@ -57,6 +57,8 @@ class CountedRegister {
   // The same for a string, without a read of its register. Not allowed after an `add` in the same
   // command, because the Object does not know these increments.
   static void assign_string(const Object& object, Payload bytes);
+  // The same for a key that is a string, a bitmap or absent. It keeps its TTL.
+  static void rewrite_string(Object& object, Payload bytes);
   // The same for a field. Returns true if the field existed.
   static bool assign_field(const Object& object, std::string_view name, Payload bytes);
   // The text of a plain string without increments, not copied; nullopt for other strings. Not
