@@ -77,6 +77,16 @@ void Sentinel::sweep() {
   }
 }
 
+// Such a client asks for the master only when it connects, and would stay in the minority. Other
+// clients keep their connections, because no Sentinel names a master while no majority runs.
+void Sentinel::dismiss_after_no_quorum(Session& session) {
+  Backend& backend = server_.backend();
+  if (session.proxy() == nullptr && server_.shard().served() == nullptr &&
+      backend.replica().standing(backend.now()).has_sentinel_clients) {
+    session.dismiss_later();
+  }
+}
+
 // Clients that have lost the master get a second to find the new one by themselves. ioredis stops
 // reconnecting for good if the message arrives while it asks for the master.
 // An isolated node announces nothing: Jedis would leave the healthy master for it.

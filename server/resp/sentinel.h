@@ -11,6 +11,7 @@
 namespace starling::resp {
 
 class Server;
+class Session;
 
 struct SentinelNode {
   std::uint64_t node = 0;
@@ -39,6 +40,8 @@ class Sentinel {
   [[nodiscard]] std::optional<SentinelNode> followed_master();
   // Makes connected clients follow changes. Called once a second.
   void sweep();
+  // Call it when a strong request of this client has found no leader.
+  void dismiss_after_no_quorum(Session& session);
 
  private:
   void announce(const SentinelView& view);

@@ -146,6 +146,8 @@ def scenario_with_strong_keys_redis_py_follows_the_leader(lab):
     leader = eventually(cluster.leader, "the voters have a leader")
     others = [node for node in cluster.voters if node is not leader]
     await_master(leader, *cluster.voters)
+    connected = redis.Sentinel([address_of(node) for node in cluster.voters]).master_for(NAME)
+    connected.set("lock:b", 1)
     with cut_off(leader):
         eventually(lambda: ask(leader, "SENTINEL", "MASTERS") == [], "the old leader names no master")
         name = eventually(lambda: (found := others[0].status()["strong"]["leader"]) != leader.name and found, "the others elect a leader")
@@ -153,6 +155,11 @@ def scenario_with_strong_keys_redis_py_follows_the_leader(lab):
         await_master(follower, *others)
         client = redis.Sentinel([address_of(node) for node in (leader, *others)]).master_for(NAME)
         check_equal((client.set("lock:a", 1, nx=True), client.info()["node_name"]), (True, follower.name), "a write, and its node")
+
+        def has_moved():
+            with contextlib.suppress(redis.RedisError):
+                return connected.get("lock:b") == b"1"
+        eventually(has_moved, "a client that was connected to the old leader goes on to the majority")
 
 
 def scenario_redis_py_with_tls_and_a_login(lab):

@@ -333,6 +333,9 @@ void Executor::refuse(const wire::Error& error) {
                                                                        : "ERR ";
   session_.blocked().unblock();
   session_.replies().replace_with_error(code + error.message, server_.options().max_reply_bytes);
+  if (error.reason == wire::ErrorReason::no_quorum) {
+    server_.sentinel().dismiss_after_no_quorum(session_);
+  }
 }
 
 // ---------------------------------------------------------------- strong keys
