@@ -155,13 +155,6 @@ StoreResult<bool> has_joined(Store& store, const Config& config, const StoredFac
   return true;
 }
 
-// The fact of a node before 0.4.0 has no hash.
-bool has_used_join(const StoredFacts& facts, const Config& config) {
-  ByteReader in(facts.joined ? std::string_view(*facts.joined) : std::string_view());
-  (void)read_version_vector(in);
-  return in.be<std::uint64_t>() == hash_of_join(config) && in.ok();
-}
-
 Replicator::Known known_in(const StoredFacts& facts) {
   std::optional<Origin> previous;
   if (facts.origin) {
@@ -211,7 +204,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   TRY(begin_origin(store, config, found.known.previous, node, group, now));
   const auto joined = TRY(has_joined(store, config, facts, group.applied()));
   found.known.joined = joined || mutant("join_unready");
-  found.known.join_is_used = has_used_join(facts, config);
+  found.known.join_fact = facts.joined.value_or("");
   // The name of the cluster comes last: a start that ends before it counts as the first one again.
   if (!facts.cluster) {
     TRY(store.put_fact(fact_cluster, config.cluster));

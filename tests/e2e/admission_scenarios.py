@@ -6,7 +6,7 @@ import shutil
 
 import manual
 from damage_scenarios import change_stored_text
-from harness import check, check_contains, check_equal, count_up, eventually
+from harness import check, check_contains, check_equal, count_up, eventually, free_address
 from recovery_scenarios import empty_and_join, join
 from resp_client import Closed
 from shards import ShardedCluster, problems_of
@@ -14,10 +14,10 @@ from split_faults import Load, await_links, await_split
 from strong_scenarios import OK, Client, add_rule, ask
 
 
-def with_one_list(lab, names, *flags):
+def with_one_list(lab, names, *flags, host="127.0.0.1"):
     nodes = [lab.prepare(name, *flags) for name in names]
     for node in nodes:
-        node.join = [member.doors["peer"] for member in nodes]
+        node.join = [member.doors["peer"].replace("127.0.0.1", host) for member in nodes]
     return nodes
 
 
@@ -50,6 +50,49 @@ def scenario_one_list(lab):
     c.start()
     a.await_ready_line()
     eventually(lambda: ask(a, "SET lock:x second NX") is None, "the lock is held")
+
+
+def start_together(nodes):
+    for node in nodes:
+        node.launch()
+    for node in nodes:
+        node.await_ready_line()
+    eventually(lambda: all(count_up(node) == len(nodes) - 1 for node in nodes), "all are connected")
+
+
+def scenario_former_address_of_a_founder(lab):
+    """an address of the first --join list asks for no merge when a node of another cluster has got it"""
+    a, b = nodes = with_one_list(lab, "ab")
+    start_together(nodes)
+    a.ok("set", "price", "10")
+    former, b.doors["peer"] = b.doors["peer"], free_address()
+    b.restart()
+    a.wait_converged()
+    a.stop()
+    other = lab.prepare("other")
+    other.doors["peer"] = former
+    b.stop()
+    other.start().ok("set", "price", "999")
+    a.start()
+    eventually(lambda: "nobody has asked for a merge" in a.log(), "a refuses the other node")
+    check_equal(a.ok("get", "price"), "10", "the price at a")
+
+
+def scenario_wiped_pair_with_host_names(lab):
+    """two wiped nodes notice an old member also if --join spells its address in another way"""
+    a, b, c = nodes = with_one_list(lab, "abc", host="localhost")
+    start_together(nodes)
+    c.ok("set", "price", "10")
+    for node in nodes:
+        node.stop()
+    for node in a, b:
+        shutil.rmtree(node.data)
+    start_together([a, b])
+    a.ok("set", "early", "1")
+    a.wait_converged()
+    c.start()
+    for node in a, b:
+        eventually(lambda: "has taken writes since" in node.log(), f"{node.name} refuses itself")
 
 
 def wiped_first_node(lab):

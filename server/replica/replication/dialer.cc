@@ -57,8 +57,9 @@ void Dialer::dial_missing(const Partition& partition, Now now) {
     const bool known = std::ranges::any_of(members_.all(), [&](const wire::Member& m) {
       return m.peer_address == address && (m.state == wire::MemberState::active || !is_alone);
     });
-    const bool linked =
-        std::ranges::any_of(links_, [&](const auto& l) { return l.second.dialed == address; });
+    // A host name differs from the address of its member, whose link may be inbound.
+    const auto member = led_to_members_.find(address);
+    const bool linked = member != led_to_members_.end() && links_.has_link_to(member->second);
     const bool may_be_other_half = !group_.shard().departed().empty();
     if (!known && !linked && !partition.is_total() && !may_be_other_half) {
       wanted.insert(address);
@@ -166,9 +167,9 @@ void Dialer::note_own_address(const std::string& address) {
   note_join_to_itself(address);
 }
 
-void Dialer::note_reached_member(const std::string& address) {
+void Dialer::note_reached_member(const std::string& address, std::uint64_t node) {
   join_problems_.erase(address);
-  led_to_members_.insert(address);
+  led_to_members_[address] = node;
 }
 
 bool Dialer::has_failed_to_reach(const wire::Member& member, std::uint64_t since_us) const {

@@ -47,7 +47,10 @@ class Dialer {
                          bool is_logged = false);
   // The address has led to this node itself, and is not dialled again.
   void note_own_address(const std::string& address);
-  void note_reached_member(const std::string& address);
+  void note_reached_member(const std::string& address, std::uint64_t node);
+  [[nodiscard]] bool has_led_to_member(const std::string& address) const {
+    return led_to_members_.contains(address);
+  }
   // True if an attempt to connect to the member has failed at that time or later.
   [[nodiscard]] bool has_failed_to_reach(const wire::Member& member, std::uint64_t since_us) const;
   // True while the first attempt to reach some address has no result yet.
@@ -76,10 +79,10 @@ class Dialer {
   PeerOutbox& outbox_;
   const Members& members_;
 
-  std::map<std::string, DialState> dials_;            // by address
-  std::set<std::string> own_addresses_;               // addresses that led to this node itself
-  std::map<std::string, std::string> join_problems_;  // address of --join -> its problem
-  std::set<std::string> led_to_members_;              // addresses of --join
+  std::map<std::string, DialState> dials_;               // by address
+  std::set<std::string> own_addresses_;                  // addresses that led to this node itself
+  std::map<std::string, std::string> join_problems_;     // address of --join -> its problem
+  std::map<std::string, std::uint64_t> led_to_members_;  // dialled address -> node id
   DialId last_dial_ = 0;
   std::uint64_t random_state_ = splitmix64(config_.random_seed ^ own_.node);
 };

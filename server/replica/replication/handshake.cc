@@ -85,7 +85,7 @@ void Handshake::on_hello(Link& link, const wire::Hello& message, Now now) {
   }
   link.greeted = true;
   admission_.forget_outdated(message.name);
-  dialer_.note_reached_member(link.dialed);
+  dialer_.note_reached_member(link.dialed, message.node);
   link.node = message.node;
   link.origin = message.origin;
   link.ready = message.ready;

@@ -41,8 +41,8 @@ class Replicator {
     SealPromises promises;
     std::string fence;  // see Connections::refused_for_good
     NodeIds predecessors;
-    bool joined = false;        // see JoinState::has_joined
-    bool join_is_used = false;  // the present --join has given this node its first data
+    bool joined = false;      // see JoinState::has_joined
+    std::string join_fact{};  // the value of `fact_joined`
   };
   Replicator(Group& group, const Config& config, std::uint64_t node, Known known);
 

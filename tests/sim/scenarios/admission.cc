@@ -410,6 +410,30 @@ void two_wiped_begin_anew(Stage& outer) {
   }
 }
 
+// n1 hears of the old cluster only from n0.
+void second_wiped_node_waits(Stage& stage) {
+  Joining joining(stage, Path::log);
+  joining.begin(HasVoters::no);
+  stage.isolate(2);
+  for (const NodeIndex node : {0U, 1U}) {
+    stage.kill(node);
+    stage.cluster().wipe(node);
+    stage.cluster().config(node).join = common_join();
+  }
+  stage.start(0);
+  stage.start(1);
+  stage.run(10 * second);
+  stage.cluster().network.drop([](std::size_t from, std::size_t to, const wire::PeerMessage& one) {
+    return std::holds_alternative<wire::Push>(one) || (from == 2 && to == 1);
+  });
+  stage.heal();
+  stage.run(20 * second);
+  stage.expect_not_ready(1);
+  drop_nothing(stage);
+  stage.run(20 * second);
+  stage.expect_value(1, "ours", "1");
+}
+
 // ---------------------------------------------------------------- repair and restore
 
 void repair_from_named_member(Stage& stage) {
@@ -497,6 +521,9 @@ constexpr std::array of_admission{
              one_list_in_every_order},
     Scenario{"two_wiped_meet_first", "two wiped nodes wait for a slow member with the data",
              two_wiped_meet_first},
+    Scenario{"second_wiped_node_waits",
+             "a wiped node also stops serving if another wiped node has met the old cluster",
+             second_wiped_node_waits},
     Scenario{"two_wiped_begin_anew",
              "two wiped nodes that have begun a cluster stop when the third member returns",
              two_wiped_begin_anew},

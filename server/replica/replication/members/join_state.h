@@ -4,18 +4,18 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "server/replica/base/config.h"
 #include "server/replica/replication/dialer.h"
 #include "server/replica/replication/link.h"
+#include "server/replica/replication/members/members.h"
 #include "server/replica/replication/members/membership.h"
 #include "server/replica/replication/peer_outbox.h"
 #include "server/replica/state_machine/group.h"
 
 namespace starling::replica {
-
-// A hash of the addresses of --join, in any order.
-[[nodiscard]] std::uint64_t hash_of_join(const Config& config);
 
 // A new node catches up with its goal: the V of the first ready member that it meets.
 // Invariant: a node joins only when its V covers the goal. The goal is empty only if no reachable
@@ -23,9 +23,10 @@ namespace starling::replica {
 // Runs on: main thread.
 class JoinState {
  public:
+  // `fact`: the stored value of `fact_joined`.
   JoinState(const Group& group, const Config& config, const OwnStatus& own, const LinkTable& links,
-            PeerOutbox& outbox, const Membership& membership, const Dialer& dialer, bool joined,
-            bool join_is_used);
+            PeerOutbox& outbox, const Members& members, const Membership& membership,
+            const Dialer& dialer, bool joined, std::string_view fact);
 
   void consider_goal(const Link& link);
   // The node has turned out to replace a member, and must wait for the data of its cluster.
@@ -35,24 +36,33 @@ class JoinState {
   [[nodiscard]] bool knows_no_data() const;
   // False until this node has everything that the first ready member had when they met.
   [[nodiscard]] bool has_joined() const { return joined_; }
-  // True if the present --join has given this node its first data. It then asks for no merge.
-  [[nodiscard]] bool is_join_used() const { return join_is_used_; }
+  // True if this address of --join has led to a member, or was in the list that gave this node its
+  // first data. It then asks for no merge.
+  [[nodiscard]] bool is_used(const std::string& address) const;
   // V of the first ready member that this node has met.
   [[nodiscard]] const std::optional<VersionVector>& goal() const { return goal_; }
 
  private:
   [[nodiscard]] bool begins_cluster(Now now) const;
+  [[nodiscard]] std::size_t others_at_own_address() const;
+  void follow_members();
+  void save();
 
   const Group& group_;
   const Config& config_;
   const OwnStatus& own_;
   const LinkTable& links_;
   PeerOutbox& outbox_;
+  const Members& members_;
   const Membership& membership_;
   const Dialer& dialer_;
 
   bool joined_;
-  bool join_is_used_;
+  VersionVector reached_goal_;       // empty if the node has begun its cluster
+  std::vector<std::uint64_t> used_;  // hashes of addresses of --join
+  std::size_t others_at_start_ = others_at_own_address();
+  std::uint64_t next_check_us_ = 0;
+  std::uint64_t checked_members_ = 0;  // Members::hash
   std::optional<VersionVector> goal_;
   std::optional<std::string> unsaved_fact_;
 };

@@ -108,7 +108,7 @@ bool PeerAdmission::acceptable(Link& link, const wire::Hello& hello, Now now) {
     connections_.end(link, Reason::self, "this is yourself", now);
     return false;
   }
-  if (!survives_wipe(hello) || !admits_shard(link, hello, now) ||
+  if (!survives_wipe(link, hello) || !admits_shard(link, hello, now) ||
       refuses_as_restored(link, hello.name, {hello.members, hello.predecessors}, now)) {
     return false;
   }
@@ -302,11 +302,13 @@ std::string PeerAdmission::name_conflict(std::uint64_t other) const {
 // node learns better from a stranger that has its address under another id. With --join, that must
 // be a node of the list which this cluster has never met: a former member must not stop its
 // successors. Returns false if the node has refused itself.
-bool PeerAdmission::survives_wipe(const wire::Hello& hello) {
+bool PeerAdmission::survives_wipe(const Link& link, const wire::Hello& hello) {
   const std::string address = address_of_sender(hello);
-  const bool was_awaited = std::ranges::count(config_.join, address) > 0 &&
-                           !lists_address(members_.all(), address) && !hello.applied.empty() &&
-                           join_.has_joined() && !mutant("wiped_pair_stays");
+  const bool is_in_list = std::ranges::count(config_.join, address) > 0 ||
+                          std::ranges::count(config_.join, link.dialed) > 0;  // by a host name
+  const bool was_awaited = is_in_list && !lists_address(members_.all(), address) &&
+                           !hello.applied.empty() && join_.has_joined() &&
+                           !mutant("wiped_pair_stays");
   if (!(config_.join.empty() ? members_.size() == 1 : was_awaited) ||
       !membership_.predecessors().empty() ||
       !lists_other_node_at(hello, config_.peer_address, own_.node) || !is_stranger(hello) ||
@@ -347,7 +349,7 @@ bool PeerAdmission::admits_stranger(Link& link, const wire::Hello& hello, Now no
                                lists_address(members_.all(), address_of_sender(hello));
   const bool is_wiped = lists_other_node_at(hello, config_.peer_address, own_.node);
   const bool is_asked = join_.has_joined() &&
-                        (!join_.is_join_used() || mutant("used_join_merges")) &&
+                        (!join_.is_used(link.dialed) || mutant("used_join_merges")) &&
                         (!(replaces_member || is_wiped) || mutant("wiped_node_merges")) &&
                         (std::ranges::count(config_.join, link.dialed) > 0 || replaces_member);
   // A wiped node before 0.4.0 dials every member that it has heard of.

@@ -61,7 +61,7 @@ class PeerAdmission {
   }
 
  private:
-  [[nodiscard]] bool survives_wipe(const wire::Hello& hello);
+  [[nodiscard]] bool survives_wipe(const Link& link, const wire::Hello& hello);
   [[nodiscard]] bool admits_stranger(Link& link, const wire::Hello& hello, Now now);
   [[nodiscard]] bool admits_shard(Link& link, const wire::Hello& hello, Now now);
   void drop_other_shards(Now now);
