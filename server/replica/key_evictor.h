@@ -87,6 +87,7 @@ class KeyEvictor {
   [[nodiscard]] std::uint64_t rank_of(const MeasuredKey& key);
   [[nodiscard]] bool is_still_evictable(Transaction& transaction, const ObjectKey& key);
   [[nodiscard]] StoreResult<void> evict_victims(Now now);
+  [[nodiscard]] StoreResult<void> undo_wrong_evictions(Now now);
   void allow_writes();
 
   const Config& config_;

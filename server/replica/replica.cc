@@ -313,9 +313,6 @@ void Replica::Impl::on(const CheckpointDone& done, Now now) {
 // A member that has stopped gracefully knows all other deadlines, but not those of later evictions.
 bool Replica::Impl::expiry_awaits_member() const {
   const CatchUp& catch_up = replicator_.catch_up();
-  if (evictor_.has_too_many_hidden_keys()) {
-    return catch_up.awaits_connected_member();
-  }
   const EvictionMarks& evictions = group_->evictions().marks();
   return catch_up.delays_expiry() ||
          (!evictions.empty() && catch_up.absent_member_lacks(evictions.latest()) &&
@@ -330,8 +327,10 @@ void Replica::Impl::expire(Now now) {
   }
   const CatchUp& catch_up = replicator_.catch_up();
   const bool is_behind = expiry_awaits_member() && !mutant("expires_while_behind");
+  const bool frees_evicted =
+      evictor_.has_too_many_hidden_keys() && !catch_up.awaits_connected_member();
   if (readiness_.cannot_serve() || group_->full() || !group_->has_room_to_delete(entry_bytes) ||
-      !replicator_.clocks().knows_clocks(now) || is_behind) {
+      !replicator_.clocks().knows_clocks(now) || (is_behind && !frees_evicted)) {
     // No key can expire now. Trying again at once would keep the processor busy.
     constexpr std::uint64_t later_us = 100'000;
     pending_.wake_at(now.monotonic_us + (mutant("expiry_spins") ? 1 : later_us));
@@ -340,13 +339,19 @@ void Replica::Impl::expire(Now now) {
   }
   const std::int64_t now_ms = expiry_ms(now);
   const std::int64_t lag_ms = mutant("expires_at_once") ? 0 : catch_up.expiry_lag_ms();
-  if (OrphanSweep& orphans = group_->conflicts().orphans(); orphans.has_work()) [[unlikely]] {
+  if (OrphanSweep& orphans = group_->conflicts().orphans(); orphans.has_work() && !is_behind)
+      [[unlikely]] {
     constexpr std::uint64_t pause_us = 10'000;
     orphans.step(*group_, now, now_ms);
     pending_.wake_at(now.monotonic_us + pause_us);
   }
-  const Expiry::Time time{now, now_ms, now_ms - lag_ms, strong_.leads(),
-                          [&catch_up](const Dot& dot) { return catch_up.members_have(dot); }};
+  const Expiry::Time time{
+      .now = now,
+      .now_ms = now_ms,
+      .due_ms = now_ms - lag_ms,
+      .leads = strong_.leads(),
+      .members_have = [&catch_up](const Dot& dot) { return catch_up.members_have(dot); },
+      .is_only_for_evicted = is_behind && !mutant("hidden_keys_end_all_waits")};
   const auto stepped = expiry_.step(*group_, [&](const ObjectKey& key) { return rank(key); }, time);
   expiry_wait_.set_blocked(group_->locks(),
                            stepped && expiry_.is_blocked() && !mutant("expiry_starves"));
@@ -354,7 +359,7 @@ void Replica::Impl::expire(Now now) {
     pending_.report(Severity::error, "keys could not be expired: " + stepped.error().message);
   }
   pending_.wake_at(std::max(expiry_.due_us(), now.monotonic_us + 1));
-  if (removals_.has_work()) {
+  if (removals_.has_work() && !is_behind) {
     collect_removals(time);
   }
 }

@@ -22,6 +22,7 @@ constexpr std::uint64_t step_us = 2'000;
 constexpr std::uint64_t backfill_us = 10'000;
 constexpr std::uint64_t idle_us = 1'000'000;
 constexpr std::int64_t report_wait_ms = 500;
+constexpr std::int64_t absent_wait_ms = 5000;
 constexpr std::int64_t shared_cursor_ms = 2000;  // clocks that differ by less may share a cursor
 
 }  // namespace
@@ -152,7 +153,9 @@ StoreResult<void> Expiry::expire_keys(Group& group, const Time& time) {
         for (std::size_t i = 0; i < mine.size(); ++i) {
           group.memtable().prefetch_at(i, std::span<const Turn>(mine),
                                        [](const Turn& turn) { return hash_key(turn.key); });
-          if (awaits_members(transaction, mine[i].key, time)) {
+          if (time.is_only_for_evicted && !transaction.is_evicted(mine[i].key)) {
+            findings.waiting.emplace_back(mine[i], absent_wait_ms);
+          } else if (awaits_members(transaction, mine[i].key, time)) {
             findings.waiting.emplace_back(mine[i], report_wait_ms);
           } else {
             expire_key(transaction, group.memtable(), mine[i], time.due_ms, findings);

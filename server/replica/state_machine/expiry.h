@@ -32,6 +32,8 @@ class Expiry {
     bool leads = false;       // this node is the leader of strong keys
     // True if every connected member that takes writes has reported this op. Empty: always true.
     std::function<bool(const Dot&)> members_have{};
+    // An absent member may have renewed expired keys, so only evicted ones are deleted.
+    bool is_only_for_evicted = false;
   };
 
   // Writes at most two entries, unless commands have met many fields that have ended.

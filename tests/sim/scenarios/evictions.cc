@@ -191,6 +191,43 @@ void set_meets_eviction(Stage& stage) {
   stage.expect_value(0, cached_key(0), "lasting");
 }
 
+void refill_meets_eviction(Stage& stage) {
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
+  start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  (void)stage.redis(1, "SET " + cached_key(0) + " " + cached_value() + " EX 1000");
+  cache_keys(stage, 1, 1, 1);
+  stage.settle();
+  hold_back_entries(stage, 1);
+  (void)stage.redis(1, "DEL " + cached_key(0));
+  stage.set(1, cached_key(0), "lasting");
+  set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
+  stage.run(second);
+  stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has evicted nothing");
+  set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  stage.expect_value(0, cached_key(0), "lasting");
+}
+
+// All keys expire at the isolated n1, so its hidden keys outnumber its live ones.
+void cache_is_renewed_beyond_a_cut(Stage& stage) {
+  constexpr int keys = 1100;
+  start_cache(stage, 2, room_for(10 * keys, EvictionPolicy::volatile_lru));
+  for (int i = 0; i < keys; ++i) {
+    (void)stage.redis(0, "SET " + cached_key(i) + " " + cached_value() + " EX 60");
+  }
+  stage.settle();
+  stage.isolate(1);
+  for (int i = 0; i < keys; ++i) {
+    (void)stage.redis(0, "PERSIST " + cached_key(i));
+  }
+  stage.run(100 * second);
+  stage.heal();
+  stage.settle();
+  stage.expect_value(0, cached_key(0), cached_value());
+}
+
 void append_meets_eviction(Stage& stage) {
   stage.cluster().judge().leave_data_unjudged();  // the oracle knows no marks of evictions
   start_cache(stage, 2, room_for(50, EvictionPolicy::allkeys_lru));
@@ -270,6 +307,12 @@ constexpr std::array of_evictions{
     Scenario{"set_meets_eviction",
              "under a volatile policy, a SET that clears the TTL survives a concurrent eviction",
              set_meets_eviction},
+    Scenario{"refill_meets_eviction",
+             "under a volatile policy, a key that is deleted and set again survives its eviction",
+             refill_meets_eviction},
+    Scenario{"cache_is_renewed_beyond_a_cut",
+             "many expired keys do not end the wait for a member that may have renewed them",
+             cache_is_renewed_beyond_a_cut},
     Scenario{"append_meets_eviction", "a late write that keeps the TTL is evicted with its key",
              append_meets_eviction},
     Scenario{"keys_expire_while_member_is_down",

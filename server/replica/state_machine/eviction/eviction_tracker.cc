@@ -64,8 +64,15 @@ std::vector<const ObjectKey*> EvictionTracker::evicted_by(const Entry& entry) {
 void EvictionTracker::note_evictions(const Entry& entry) {
   constexpr std::uint64_t max_evicted_bytes = std::uint64_t{1} << 40;  // no sum overflows
   std::vector<std::uint64_t> hashes;
+  const bool may_be_replaced = is_volatile(policy_) && state_.is_concurrent(entry);
   for (const ObjectKey* key : evicted_by(entry)) {
     volatile_keys_.erase(hashes.emplace_back(hash_key(*key)));
+    if (may_be_replaced && !mutant("refilled_key_evicted")) {
+      const auto deadline = state_.memtable.read(*key, {CellKind::deadline, {}});
+      if (deadline && std::get<DottedCell>(**deadline).empty()) {
+        wrongly_evicted_.push_back(*key);
+      }
+    }
   }
   marks_.add(entry);
   peer_evictions_ += entry.origin != state_.self ? 1 : 0;

@@ -43,6 +43,10 @@ class EvictionTracker {
   // True if the key is stored, and no eviction hides it.
   [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
 
+  // The keys that another member has evicted under a volatile policy, although they had no TTL at
+  // this node: a client had replaced them meanwhile. KeyEvictor takes them out.
+  [[nodiscard]] std::vector<ObjectKey>& wrongly_evicted() { return wrongly_evicted_; }
+
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
   [[nodiscard]] DataSize& data_size() { return data_size_; }
   [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
@@ -65,6 +69,7 @@ class EvictionTracker {
   KeyUses key_uses_;
   VolatileKeys volatile_keys_;
   EvictionMarks marks_;
+  std::vector<ObjectKey> wrongly_evicted_;
   std::uint64_t evicted_keys_ = 0;
   std::uint64_t peer_evictions_ = 0;
 };
