@@ -176,6 +176,11 @@ std::expected<SplitPlan, wire::Error> ShardCommands::plan(const SplitRequest& re
   for (const wire::Member& member : replicator_.members().all()) {
     if (member.state == wire::MemberState::active && !plan.moves.has(member.node)) {
       plan.stays.members.push_back(member.node);
+      if (group_.strong().rules() != nullptr && member.node != group_.self().node &&
+          replicator_.link_to(member.node) == nullptr) {
+        return shard_refusal("the strong keys that move would be unavailable until " + member.name +
+                             " is reachable; start it, or run `kvctl forget " + member.name + "`");
+      }
     }
   }
   if (plan.stays.members.empty()) {

@@ -201,7 +201,7 @@ std::expected<void, wire::Error> Group::write(Transaction& transaction,
   if (!transaction.fits_entry() || transaction.bytes() + outcome.size() > max_entry_payload) {
     return std::unexpected(client_error(transaction.too_large()));
   }
-  // The guard of a request stops it earlier. This is for a rule that comes during a long command.
+  // The guard of a request stops it earlier. This is for the node's own writes.
   if (const Op* op = state_.strong.rules() != nullptr
                          ? state_.first_strong_op(transaction.ops(), true)
                          : nullptr) [[unlikely]] {

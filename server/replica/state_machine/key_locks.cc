@@ -11,8 +11,11 @@ bool KeyLocks::allow(const Entry& entry) const {
   return !any() || mutant("locks_ignored") || std::ranges::none_of(entry.ops, [&](const Op& op) {
     const auto* kill = std::get_if<Kill>(&op.change);
     const auto& [db, key] = op.key.object;
+    // A split or a rule of strong keys would refuse the later parts of a long command.
     const bool may_move_keys =
-        db == internal_db && key.view() == shard_key && !mutant("plan_passes_long_command");
+        db == internal_db &&
+        ((key.view() == shard_key && !mutant("plan_passes_long_command")) ||
+         (key.view() == strong_settings_key && !mutant("rule_passes_long_command")));
     return (kill != nullptr && kill->level != ScopeLevel::key) || may_move_keys ||
            !allows(db, key, Use::write);
   });

@@ -68,6 +68,11 @@ std::expected<Administration::Voters, wire::Error> Administration::voters_named(
     if (const SplitPlan* plan = group_.shard().plan(); plan != nullptr && !plan->stays.has(*node)) {
       return std::unexpected(splitting_error("a voter outside of " + plan->stays.claim.name));
     }
+    if (const Link* const link = replicator_.link_to(*node);
+        link != nullptr && link->standing && link->standing->fitness == Fitness::cannot_store &&
+        !group_.strong().is_voter(*node)) {
+      return std::unexpected(not_yet_possible(name + " cannot store; see `kvctl status` there"));
+    }
     voters.push_back(*node);
   }
   std::ranges::sort(voters);
@@ -135,9 +140,8 @@ wire::Result Administration::begin_origin(strong::Settings settings, Now now) {
   for (strong::Rule& rule : settings.rules) {
     rule.is_pending = true;
   }
-  const KeyLocks& locks = group_.locks();
-  if (!locks.allows(internal_db, strong_settings_key, KeyLocks::Use::write)) {
-    return wire::Error{wire::ErrorCode::busy, "a script that takes long is running; retry later"};
+  if (!group_.locks().is_idle()) {  // it might go on writing keys that become strong
+    return wire::Error{wire::ErrorCode::busy, "a command that takes long is running; retry later"};
   }
   const auto written = group_.run(
       [&](Transaction& transaction) {

@@ -178,9 +178,15 @@ void Forwarder::receive(ConnectionId from, strong::CallAnswer answer, Now now) {
       lose_leader();  // until its next announcement, so that the call does not bounce
     }
     send_again(take_sent(sent));
-  } else {
+  } else if (!awaits_receipt(forwarded)) {
     give_up(take_sent(sent), true);
   }
+}
+
+// A slow batch may still be committed, and then only its receipt has the element of a try.
+bool Forwarder::awaits_receipt(const Forwarded& forwarded) {
+  return forwarded.may_take_element() && !forwarded.is_abandoned && !forwarded.may_have_run &&
+         !mutant("slow_try_given_up");
 }
 
 void Forwarder::take_receipts() {
@@ -227,7 +233,9 @@ void Forwarder::check_sent(Now now) {
         (asked.instance.origin == applied.instance.origin || mutant("any_mark_proves_not_run"));
     if (has_not_run || (leader_ && (!forwarded.call.may_write || mutant("unknown_runs_again")))) {
       send_again(take_sent(sent));
-    } else if (now.monotonic_us >= *forwarded.orphaned_us + strong_timeout_us) {
+    } else if (now.monotonic_us >=
+               *forwarded.orphaned_us +
+                   (awaits_receipt(forwarded) ? max_answer_us : strong_timeout_us)) {
       give_up(take_sent(sent), true);
     } else {
       constexpr std::uint64_t soon_us = 10'000;

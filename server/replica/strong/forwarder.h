@@ -89,6 +89,7 @@ class Forwarder {
   };
   using Calls = std::map<std::uint64_t, Forwarded>;
 
+  [[nodiscard]] static bool awaits_receipt(const Forwarded& forwarded);
   void take_receipts();
   void check_sent(Now now);
   [[nodiscard]] Forwarded take_sent(Calls::iterator sent);

@@ -117,8 +117,8 @@ bool passes_subscriber_mode(Session& session, const CommandInfo& info) {
 bool passes_pause(Session& session, const CommandInfo& info, Args args) {
   const Pause& pause = session.server().pause();
   const std::uint64_t now_us = session.request().now_us();
-  // A try must not wait: its client may be gone when the pause ends.
-  if (now_us >= pause.until_us || (session.proxy() != nullptr && session.proxy()->runs_try())) {
+  // The client of a proxy has passed the pause of its own node.
+  if (now_us >= pause.until_us || session.proxy() != nullptr) {
     return true;
   }
   const bool writes = counts_as_write(session, info, args);

@@ -90,6 +90,54 @@ void worker_at_node_without_entries(Stage& stage) {
   expect_answer(stage, worker, "job", "I15");
 }
 
+void large_job_in_failover(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage, 4);
+  stage.redis(leader, "RPUSH s:queue job" + std::string(300'000, 'x'));
+  stage.settle();
+  stage.cluster().network.drop([=](std::size_t from, std::size_t to, const wire::PeerMessage&) {
+    return from == leader && to == non_voter;
+  });
+  const auto worker = stage.begin(non_voter, "BLPOP s:queue 0");
+  stage.run(100 * ms);
+  stage.kill(leader);
+  stage.run(8 * second);
+  expect_answer(stage, worker, "s:queue", "I15");
+}
+
+void job_in_slow_commit(Stage& stage) {
+  const NodeIndex leader = strong_cluster(stage, 4);
+  stage.redis(leader, "RPUSH s:queue job");
+  stage.settle();
+  const auto hold_syncs = [&](bool holds) {
+    for (NodeIndex voter = 0; voter < 3; ++voter) {
+      stage.cluster().hold_syncs(voter, holds);
+    }
+  };
+  hold_syncs(true);
+  const auto worker = stage.begin(non_voter, "BLPOP s:queue 0");
+  stage.run(12 * second);
+  hold_syncs(false);
+  stage.run(10 * second);
+  expect_answer(stage, worker, "job", "I15");
+}
+
+void rule_during_long_write(Stage& stage) {
+  stage.cluster().in_turns =
+      InTurns{.long_cells = 20, .longest_pause_us = 200 * ms, .is_steady = true};
+  add_nodes(stage, 3);
+  for (int i = 0; i < 30; ++i) {
+    (void)stage.redis(2, "SADD s:set " + std::to_string(i));
+  }
+  stage.settle();
+  const LaterAnswer stored = stage.begin(2, "SUNIONSTORE s:copy s:set");
+  stage.run(10 * ms);
+  stage.expect(!*stored, "sim", "the command has ended: this scenario proves nothing");
+  stage.expect(begin_strong_keys(stage.cluster(), {0, 1, 2}), "liveness", "the rule is not added");
+  stage.run(20 * second);
+  stage.expect(text_of(stored) == describe(wire::Result(std::int64_t{30})), "R10.6",
+               "the answer is " + text_of(stored));
+}
+
 void worker_in_minority(Stage& stage) {
   const NodeIndex leader = strong_cluster(stage, 4);
   const auto worker = stage.begin(non_voter, "BLPOP s:queue 0");
@@ -168,6 +216,12 @@ void message_outlives_leader(Stage& stage) {
 constexpr std::array of_strong_waits{
     Scenario{"one_try_for_each_element", "of many waiting clients, as many try as there are jobs",
              one_try_for_each_element},
+    Scenario{"large_job_in_failover", "a job of any size reaches its worker when the leader dies",
+             large_job_in_failover},
+    Scenario{"job_in_slow_commit", "a worker waits for the job that a slow batch pops",
+             job_in_slow_commit},
+    Scenario{"rule_during_long_write", "a new rule waits for the end of a long command",
+             rule_during_long_write},
     Scenario{"push_overtakes_empty_try", "a client gets a job that came with the empty answer",
              push_overtakes_empty_try},
     Scenario{"try_takes_other_key", "an element that a try leaves goes to the next client",
