@@ -23,7 +23,8 @@ std::string problem_of_export(const Invocation& call) {
     return names_files ? "--redis-ca, --redis-cert and --redis-key apply only to --to-redis"
            : call.has("--redis-skip-hostname-check")
                ? "--redis-skip-hostname-check applies only to --to-redis"
-               : "";
+           : call.has("--force") ? "--force applies only to --to-redis"
+                                 : "";
   }
   if (!call.args.empty()) {
     return "requires either a file or --to-redis URL";
@@ -62,6 +63,7 @@ int run_export(Session& session, const Invocation& call) {
   if (!shards) {
     return fail(globals, session, "export", shards.error());
   }
+  warn_of_unreachable_members(*shards);
   ExportPages pages(*shards);
   bool is_first = true;
   do {

@@ -4,7 +4,12 @@
 #include <condition_variable>
 #include <utility>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "client/kvctl/base/key_page.h"
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/migrate/load/import_options.h"
 #include "common/try.h"
 
 namespace starling::cli {
@@ -19,6 +24,24 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
 }
 
 }  // namespace
+
+void warn_of_unreachable_members(Shards& shards) {
+  for (Shard& shard : shards) {
+    const StatusView status = status_of_node(shard.session);
+    std::vector<std::string> names;
+    for (const MemberView& member : status.members) {
+      if (member.is_unreachable()) {
+        names.push_back(member.name);
+      }
+    }
+    if (!names.empty()) {
+      print_note(shard.session.globals(), "export",
+                 fmt::format("warning: {} cannot reach {}, so the export lacks writes that only "
+                             "the other side has",
+                             status.name, fmt::join(names, ", ")));
+    }
+  }
+}
 
 ExportPages::ExportPages(Shards& shards)
     : shards_(shards),

@@ -12,6 +12,9 @@
 
 namespace starling::cli {
 
+// Prints a warning for each shard whose node cannot reach all members.
+void warn_of_unreachable_members(Shards& shards);
+
 // A node releases its snapshot if nobody asks for a page for 30 s. The reader of an export may take
 // longer for one page, so a thread asks for a line now and then, and drops the answer.
 class ExportPages {

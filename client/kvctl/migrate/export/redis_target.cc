@@ -11,6 +11,7 @@
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/migrate/follow/follow_notes.h"
 #include "client/kvctl/migrate/load/function_libraries.h"
+#include "client/kvctl/redis/redis_source.h"
 #include "client/kvctl/redis/stream_ids.h"
 #include "common/try.h"
 #include "crdt/internal_db.h"
@@ -83,6 +84,16 @@ migration::RedisResult<RedisTarget> RedisTarget::open(const migration::RedisServ
 
 migration::RedisResult<migration::RedisConnection*> RedisTarget::node(const std::string& at) {
   return cluster_ ? cluster_->node(at) : &redis_;
+}
+
+migration::RedisResult<std::uint64_t> RedisTarget::count_present_keys() {
+  std::uint64_t keys = 0;
+  for (const std::string& master : cluster_ ? map_.masters() : std::vector<std::string>(1)) {
+    const auto redis = TRY(node(master));
+    const auto facts = TRY(migration::ask_facts(*redis));
+    keys += facts.keys;
+  }
+  return keys;
 }
 
 RedisTarget::Done RedisTarget::ask(const std::vector<std::string_view>& words,

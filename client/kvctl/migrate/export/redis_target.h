@@ -24,6 +24,11 @@ class RedisTarget {
   [[nodiscard]] static migration::RedisResult<RedisTarget> open(
       const migration::RedisServer& server, std::chrono::milliseconds timeout);
 
+  // The connection to the addressed server. Use these two only before the first `write`.
+  [[nodiscard]] migration::RedisConnection& connection() { return redis_; }
+  // The keys in all databases of the server, or of all masters.
+  [[nodiscard]] migration::RedisResult<std::uint64_t> count_present_keys();
+
   // The commands that give a stream its last ID and its consumer groups. The lines have only its
   // entries. The error says why they are missing.
   using StreamState = std::function<migration::RedisResult<std::vector<std::vector<std::string>>>(

@@ -22,7 +22,6 @@
 #include "client/kvctl/migrate/load/import_options.h"
 #include "client/kvctl/redis/live_source.h"
 #include "client/kvctl/redis/replication/replica.h"
-#include "common/text/hex.h"
 #include "common/try.h"
 
 namespace starling::cli {
@@ -79,17 +78,7 @@ std::optional<Failure> unfit_source(Session& session, RedisConnection& redis,
     return import_failure(fmt::format("import: {} is a Sentinel, which has no keys", address),
                           "name the master; SENTINEL MASTERS there tells its address");
   }
-  if (!text.contains("\nstarling_version:")) {
-    return std::nullopt;
-  }
-  // The run id of a node begins with its id, and the status has the ids of all members.
-  const auto facts = migration::ask_facts(redis);
-  const auto node = read_hex<std::uint64_t>(facts ? facts->run_id : "").value_or(0);
-  const StatusView view = status_of_node(session);
-  const auto is_source = [&](const MemberView& member) {
-    return member.node == std::to_string(node);
-  };
-  if (view.node == std::to_string(node) || std::ranges::any_of(view.members, is_source)) {
+  if (is_member(redis, session)) {
     return import_failure(fmt::format("import: {} is a node of this cluster itself", address),
                           "name the port of the Redis, which is 6379 by default");
   }

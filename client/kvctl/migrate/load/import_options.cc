@@ -13,6 +13,8 @@
 #include "client/kvctl/base/json.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
+#include "client/kvctl/redis/redis_source.h"
+#include "common/text/hex.h"
 
 namespace starling::cli {
 namespace {
@@ -56,6 +58,17 @@ const std::vector<SourceOption>& source_options() {
 StatusView status_of_node(Session& session) {
   const auto status = session.client().call<std::string>({.code = CommandCode::status});
   return parse_status(status.value_or("")).value_or(StatusView());
+}
+
+// The run id of a node begins with its id, and the status has the ids of all members.
+bool is_member(migration::RedisConnection& redis, Session& session) {
+  if (migration::ask_info(redis, "server", "starling_version").empty()) {
+    return false;
+  }
+  const std::string node = std::to_string(
+      read_hex<std::uint64_t>(migration::ask_info(redis, "server", "run_id")).value_or(0));
+  const StatusView view = status_of_node(session);
+  return view.node == node || std::ranges::count(view.members, node, &MemberView::node) > 0;
 }
 
 std::string journal_setting(const Invocation& call, const ImportOptions& options) {

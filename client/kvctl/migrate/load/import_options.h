@@ -25,6 +25,8 @@ struct ImportOptions {
 
 // The status of the addressed node; empty if it does not answer, or the user may not see it.
 [[nodiscard]] StatusView status_of_node(Session& session);
+// True if the server is a member of the session's cluster or shard.
+[[nodiscard]] bool is_member(migration::RedisConnection& redis, Session& session);
 // The setting of a journal. Another node, or this one with a new directory, may lack the earlier
 // keys.
 [[nodiscard]] std::string journal_setting(const Invocation& call, const ImportOptions& options);
