@@ -167,6 +167,10 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     file_backups_.serve(request, command, now);
   } else if (code == CommandCode::backup && command.key == log_query_key) {
     pending_.reply(request, answer_log_query(command, store_, *group_, feed_, now));
+  } else if (code == CommandCode::backup && command.key == SealedOrigins::query_key) {
+    std::string ends;
+    put_version_vector(ends, ends_.upper_bound(group_->applied()));
+    pending_.reply(request, wire::Result(std::move(ends)));
   } else if (code == CommandCode::backup && command.key == LastBackup::key) {
     pending_.reply(request, last_backup_.note(command, now));
   } else if (code == CommandCode::backup || code == CommandCode::scan ||

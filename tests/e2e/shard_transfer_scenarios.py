@@ -103,6 +103,56 @@ def scenario_manifests_are_complete(lab):
     check_equal(plain.export(), {}, "keys after the refused restores")
 
 
+def scenario_keep_counts_complete_runs(lab):
+    """a run that fails at one shard does not count for --keep at the other; backups from before the shards are named"""
+    (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"
+    first.ok("backup", backups, "--this-shard")
+    first.ok("backup", backups, "--full")
+    (backups / "s2").rename(lab.path / "s2")
+    (backups / "s2").touch()
+    check_contains(first.fails(1, "backup", backups, "--full"), "shard s2 is not saved", "a file in place of the folder")
+    (backups / "s2").unlink()
+    (lab.path / "s2").rename(backups / "s2")
+    check_contains(first.kvctl("backup", backups, "--full", "--keep", "2").stderr, "not the 1 backups directly in", "the note")
+    check_equal(len(list(backups.glob("*.manifest"))), 2, "manifests")
+    first.ok("backup", backups, "--full", "--keep", "2")
+    check_equal(len(list(backups.glob("s1/*.backup"))), 2, "backups of s1, once that of the failed run is old")
+
+
+def scenario_restore_of_a_lost_shard(lab):
+    """a restore fails if it cannot ask a shard, and brings back no user or library that another shard has changed"""
+    (kept, lost), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"
+
+    def everywhere(*command):
+        kept.ok("--all-shards", "redis", *command)
+
+    ask(lost, "SET", "a", 1)
+    for user in "former", "app":
+        everywhere("ACL", "SETUSER", user, "on", ">old")
+    everywhere("ACL", "SETUSER", "same", "on", "nopass")
+    everywhere("FUNCTION", "LOAD", LIBRARY)
+    kept.ok("backup", backups)
+    everywhere("ACL", "DELUSER", "former")
+    everywhere("ACL", "SETUSER", "app", "resetpass", ">new")
+    everywhere("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("42", "43"))
+    lost.kill()
+    eventually(lambda: kept.kvctl("shard", "forget", "s2", "--force").returncode == 0, "s2 is forgotten")
+    new = lab.node("new", "--shard", "s2", "--slots", "8192-16383", "--meet", kept.doors["peer"])
+    for node in kept, new:
+        eventually(lambda: node.kvctl("shard", "status").stdout.count("  ready") == 2, f"{node.name} reaches both shards")
+
+    ask(kept, "ACL", "SETUSER", "default", "-restore")
+    check_contains(new.fails(7, "restore", backups), "(shard s1); nothing was restored", "a shard that refuses")
+    check_contains(new.fails(7, "restore", backups / "s2"), "cannot ask shard s1", "a shard that refuses to compare users")
+    check_equal(ask(new, "DBSIZE"), 0, "keys after the refusals")
+    ask(kept, "ACL", "SETUSER", "default", "+@all")
+    for source in backups, backups / "s2":
+        check_contains(new.kvctl("restore", source).stderr, "the user former was not restored", f"the restore of {source}")
+        found = [ask(new, "GET", "a"), sorted(ask(new, "ACL", "USERS")), ask(new, "FUNCTION", "LIST")]
+        check_equal(found, [b"1", [b"default", b"same"], []], "key, users and libraries")
+    check_equal(last_json(new.ok("restore", backups / "s2", "--force", "-o", "json"))["users"], ["app", "former"], "users with --force")
+
+
 def scenario_restore_beside_users_and_strong_keys(lab):
     """one shard with keys keeps the default user of all; --replace takes strong and ordinary keys together; --keep spares other clusters"""
     (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"

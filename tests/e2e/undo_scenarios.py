@@ -5,6 +5,7 @@ import datetime
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 import threading
@@ -331,6 +332,35 @@ def scenario_seals(lab):
     c = lab.node("c", "--cluster", "another")
     restored(c, lab.path / "undo.backup")
     check_equal(ask(c, "MGET", "n", "later"), [b"4", None], "the keys")
+
+
+def scenario_sealed_lost_writes(lab):
+    """a seal does not hide that a backup has writes that the node has lost: --keep spares it, a restore names it, an undo skips it"""
+    a, backups = lab.node("a", *RETENTION), lab.path / "backups"
+    ask(a, "SET", "old", 1)
+    back_up(a)
+    sound = max(backups.iterdir())
+    a.stop()
+    shutil.copytree(a.data, lab.path / "snapshot")
+    a.start()
+    ask(a, "SET", "lost", 1)
+    a.ok("backup", backups, "--files", "--full")
+    richer = max(backups.iterdir())
+    a.stop()
+    shutil.rmtree(a.data)
+    (lab.path / "snapshot").rename(a.data)
+    a.start()
+    ask(a, "SET", "new", 1)
+    a.restart()  # the next seal covers the epoch of the lost process
+    eventually(lambda: ask(a, "SESSION").startswith(b"01"), "the token has a seal")
+    ask(a, "FLUSHALL")
+    check_contains(a.kvctl(*undo_words(lab, *before_flush(a))).stderr, f"replayed the log onto {sound}", "the undo")
+    ask(a, "MSET", "old", 1, "new", 1)
+    warning = f"warning: {richer} has writes that this backup lacks"
+    check_contains(a.kvctl("backup", backups, "--files", "--full").stderr, warning, "the next backup")
+    check_contains(a.kvctl("restore", backups, "--dry-run").stderr, warning, "the restore")
+    a.ok("backup", backups, "--keep", "1")
+    check_equal(sorted(backups.iterdir())[:-1], [richer], "the older backups after --keep 1")
 
 
 def scenario_many_restarts(lab):

@@ -142,6 +142,7 @@ int back_up_node(const cli::Globals& globals, SourceNode node, const BackupOrder
 std::optional<cli::Failure> save_shard(cli::Shard& shard, BackupOrder order,
                                        std::deque<BackupRun>& saved) {
   order.target = std::filesystem::path(order.target) / shard.route.claim.name;
+  order.has_manifest = true;
   auto node = choose_node(shard.session, order);
   if (!node) {
     return node.error();
@@ -180,6 +181,17 @@ std::expected<std::string, cli::Failure> complete_set(const BackupOrder& order,
   return *manifest;
 }
 
+// The backups from before the first split are beside the folders of the shards.
+void note_unsharded_backups(const cli::Globals& globals, const std::string& directory) {
+  if (const auto count = std::ranges::count_if(backups_in(directory), &ListedBackup::is_dated);
+      count > 0) {
+    cli::print_note(globals, "backup",
+                    fmt::format("--keep prunes only the folders of the shards, not the {} backups "
+                                "directly in {}; delete all of these once you no longer need them",
+                                count, directory));
+  }
+}
+
 // A shard that fails does not keep the other ones from their backups.
 int back_up_shards(const cli::Globals& globals, cli::Shards& shards, const BackupOrder& order) {
   const auto lock = DirectoryLock::take(order.target);
@@ -202,6 +214,9 @@ int back_up_shards(const cli::Globals& globals, cli::Shards& shards, const Backu
   }
   if (!manifest) {
     return fail(globals, manifest.error());
+  }
+  if (order.keep > 0) {
+    note_unsharded_backups(globals, order.target);
   }
   cli::print_line(globals.json
                       ? fmt::format(R"({{"manifest":{},"shards":{}}})", cli::json_bytes(*manifest),

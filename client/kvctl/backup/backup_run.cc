@@ -209,7 +209,8 @@ void BackupRun::warn_of_short_log() {
 }
 
 std::optional<cli::Failure> BackupRun::prune() {
-  auto pruning = order_.keep > 0 ? delete_old(path_, order_.keep) : FileResult<Pruning>();
+  auto pruning =
+      order_.keep > 0 ? delete_old(path_, order_.keep, order_.has_manifest) : FileResult<Pruning>();
   if (!pruning) {
     pruning.error().what.insert(0, "the backup is complete, but old ones were not deleted: ");
     return failure_of(pruning.error(), "backup");

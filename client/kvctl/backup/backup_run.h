@@ -26,6 +26,7 @@ struct BackupOrder {
   std::size_t keep = 0;                // 0: all
   std::optional<PointInTime> point{};  // --from
   bool is_announced = true;            // the members count it for the age of the last backup
+  bool has_manifest = false;           // it is one of the backups of all shards
 };
 
 struct SourceNode {

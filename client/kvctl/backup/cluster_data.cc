@@ -10,6 +10,7 @@
 #include "client/kvctl/base/node_redis.h"
 #include "common/try.h"
 #include "wire/rdb/payload.h"
+#include "wire/restore.h"
 
 namespace starling::backup {
 namespace {
@@ -41,6 +42,22 @@ ObjectRecord without_fields(const ObjectRecord& record, const std::set<std::stri
     }
   }
   return rest;
+}
+
+Command dry_run_of(const ObjectRecord& record, std::int64_t flags) {
+  return {.code = CommandCode::restore,
+          .db = record.db,
+          .key = std::string(record.key),
+          .args = {bytes_of_record(record)},
+          .number = wire::restore_dry_run | flags};
+}
+
+// `at` is the index of the field's name in the items.
+ObjectRecord single_field(const ObjectRecord& record, std::size_t at) {
+  return {.kind = record.kind,
+          .db = record.db,
+          .key = record.key,
+          .items = {record.items[at], record.items[at + 1], record.items[at + 2]}};
 }
 
 }  // namespace
@@ -82,15 +99,7 @@ Result<void> ClusterData::compare_record(const ObjectRecord& record) {
 Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecord& record) {
   std::vector<Command> commands;
   for (std::size_t i = 0; i < record.items.size(); i += items_per_field) {
-    const ObjectRecord field{.kind = record.kind,
-                             .db = record.db,
-                             .key = record.key,
-                             .items = {record.items[i], record.items[i + 1], record.items[i + 2]}};
-    commands.push_back({.code = CommandCode::restore,
-                        .db = record.db,
-                        .key = std::string(record.key),
-                        .args = {bytes_of_record(field)},
-                        .number = 1});
+    commands.push_back(dry_run_of(single_field(record, i), 0));
   }
   const auto reply = TRY(node_.ask(std::move(commands)));
   std::set<std::string_view> names;
@@ -103,6 +112,11 @@ Result<std::set<std::string_view>> ClusterData::missing_fields(const ObjectRecor
 }
 
 Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& name) {
+  if (record.key == functions_key || record.key == users_key) {
+    if (const auto admitted = admit_beside_shards(record, name); admitted != true) {
+      return admitted;
+    }
+  }
   if (record.key == functions_key) {
     return admit_library(name, texts_of_field(record, name).front());
   }
@@ -113,6 +127,36 @@ Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& n
     changes_.scripts.insert(name);
   }
   return true;
+}
+
+// Only the other shards know what has changed since the backup of a lost shard. Each shard salts
+// passwords differently, so a user with a password counts as changed. The user `default` comes back
+// anyway, because it would otherwise have no password at all.
+Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const std::string& name) {
+  const bool is_user = record.key == users_key;
+  std::string shard;
+  for (std::size_t i = 0; i < record.items.size() && shard.empty(); i += items_per_field) {
+    if (record.items[i] == name && record.items[i + 1] != "removed") {
+      shard = TRY(find_change_(single_field(record, i)));
+    }
+  }
+  if (shard.empty()) {
+    return true;
+  }
+  if (is_user && name == "default") {
+    changes_.warnings.push_back(
+        fmt::format("the default user of the backup may be older than that of shard {}; set it "
+                    "again with `kvctl --all-shards redis ACL SETUSER`",
+                    shard));
+    return true;
+  }
+  changes_.warnings.push_back(
+      fmt::format("the {} {} was not restored, because shard {} {}. Run `kvctl --all-shards redis "
+                  "{}` if it is needed; --force restores it as the backup has it",
+                  is_user ? "user" : "library", name, shard,
+                  is_user ? "has removed it or may have changed it" : "has other code",
+                  is_user ? "ACL SETUSER" : "FUNCTION LOAD REPLACE"));
+  return false;
 }
 
 bool ClusterData::admit_library(const std::string& name, std::string_view code) {
@@ -169,6 +213,14 @@ Result<bool> ClusterData::admit_user(const std::string& name,
     changes_.users.insert(name);
   }
   return true;
+}
+
+Result<bool> has_other_text(NodeQueries& node, const ObjectRecord& field) {
+  const auto reply = TRY(node.ask({dry_run_of(field, wire::restore_compares)}));
+  // A shard without any user or library answers with a number.
+  const auto* const bytes = std::get_if<std::string>(&reply.values.front());
+  const auto comparison = bytes != nullptr ? wire::RecordComparison::decode(*bytes) : std::nullopt;
+  return comparison && comparison->changed > 0;
 }
 
 Result<bool> has_keys(NodeQueries& node) {

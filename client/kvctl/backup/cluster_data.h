@@ -30,18 +30,27 @@ struct ClusterChanges {
 // True, too, if this user may not scan: a cluster that has such a user is in use.
 [[nodiscard]] Result<bool> has_keys(NodeQueries& node);
 
-// Two things stay away because they would harm a living cluster: a library with a function that
-// another library has now, and the user `default` if the cluster has keys. Writes nothing.
+// True if the shard has this user or library with another text, or has removed the user. `field` is
+// a record of database 255 with one field.
+[[nodiscard]] Result<bool> has_other_text(NodeQueries& node, const ObjectRecord& field);
+
+// Three things stay away because they would harm a living cluster: a library with a function that
+// another library has now, a user or library that differs at a shard outside the restore, and
+// the user `default` if the cluster has keys. Writes nothing.
 class ClusterData {
  public:
   using HasKeys = std::function<Result<bool>()>;  // asks all shards that are restored
+  // Returns the name of a shard outside the restore that `has_other_text`, or nothing.
+  using FindChange = std::function<Result<std::string>(const ObjectRecord& field)>;
 
   // `wants_default_user`: it comes back even if the cluster has keys.
-  ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user, HasKeys has_keys)
+  ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user, HasKeys has_keys,
+              FindChange find_change)
       : session_(session),
         node_(node),
         wants_default_user_(wants_default_user),
-        has_keys_(std::move(has_keys)) {}
+        has_keys_(std::move(has_keys)),
+        find_change_(std::move(find_change)) {}
 
   // Call it once, before any key is restored.
   [[nodiscard]] Result<ClusterChanges> compare(const std::vector<std::string>& records);
@@ -51,6 +60,8 @@ class ClusterData {
   [[nodiscard]] Result<void> compare_record(const ObjectRecord& record);
   // These return true if the field is to be restored.
   [[nodiscard]] Result<bool> admit(const ObjectRecord& record, const std::string& name);
+  [[nodiscard]] Result<bool> admit_beside_shards(const ObjectRecord& record,
+                                                 const std::string& name);
   [[nodiscard]] bool admit_library(const std::string& name, std::string_view code);
   [[nodiscard]] Result<bool> admit_user(const std::string& name,
                                         const std::vector<std::string_view>& texts);
@@ -60,6 +71,7 @@ class ClusterData {
   NodeQueries& node_;
   bool wants_default_user_;
   HasKeys has_keys_;
+  FindChange find_change_;
   std::optional<migration::RedisConnection> node_redis_;
   ClusterChanges changes_;
 };

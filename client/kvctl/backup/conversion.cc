@@ -106,6 +106,7 @@ FileResult<Index> Conversion::receive(BackupWriter& writer) {
   index.node = original.node;
   index.time_ms = original.time_ms;
   index.cut = original.cut;
+  index.ends = original.ends;
   index.predecessors = original.predecessors;
   index.slots = original.slots;
   cli::Progress progress(0, cli::Progress::Unit::keys);

@@ -46,6 +46,11 @@ class FileCopy {
     if (failure) {
       return std::unexpected(std::move(*failure));
     }
+    auto ends = ask_sealed_ends(node_);
+    if (!ends) {
+      return std::unexpected(failure_of(ends.error(), "backup", session_));
+    }
+    backup_.index().ends = std::move(*ends);
     if (auto finished = writer_.finish(backup_.index()); !finished) {
       return std::unexpected(failure_of(finished.error(), "backup"));
     }

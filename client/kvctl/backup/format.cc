@@ -1,6 +1,8 @@
 #include "client/kvctl/backup/format.h"
 
+#include <algorithm>
 #include <chrono>
+#include <limits>
 #include <numeric>
 
 #include <fmt/chrono.h>
@@ -15,6 +17,7 @@ namespace starling::backup {
 namespace {
 
 constexpr std::size_t hash_size = 16;
+constexpr std::uint64_t unknown_key_count = std::numeric_limits<std::uint64_t>::max();
 
 std::string hash_of(std::string_view records) {
   const XXH128_hash_t hash = XXH3_128bits(records.data(), records.size());
@@ -50,6 +53,11 @@ std::string read_name(ByteReader& in) {
     in.fail();
   }
   return std::string(name);
+}
+
+VersionVector decode_vector(std::string_view bytes) {
+  ByteReader in(bytes);
+  return read_version_vector(in);
 }
 
 bool blocks_fill_files(const Index& index) {
@@ -144,12 +152,27 @@ Expected<std::string> piece_of(const Block& block) {
   return std::string(block.compressed);
 }
 
-VersionVector Index::applied() const {
-  ByteReader in(cut);
-  return read_version_vector(in);
+VersionVector Index::applied() const { return decode_vector(cut); }
+
+bool Index::covers(const Index& other) const {
+  return other.applied().leq(applied()) && !other.has_lost_writes(applied(), ends);
 }
 
-bool Index::covers(const Index& other) const { return other.applied().leq(applied()); }
+bool Index::has_lost_writes(const VersionVector& sealed, std::string_view sealed_ends) const {
+  if (sealed_ends.empty()) {
+    return false;
+  }
+  const VersionVector accepted = decode_vector(sealed_ends);
+  const auto is_lost = [&](const VersionVector::Component& last) {
+    return sealed.sealed(last.origin) && !accepted.covers({last.origin, last.n});
+  };
+  // The node is asked for `ends` after the cut, so they may include later seals.
+  const VersionVector own = applied();
+  return std::ranges::any_of(own.components(), is_lost) ||
+         std::ranges::any_of(decode_vector(ends).components(), [&](const auto& last) {
+           return own.sealed(last.origin) && is_lost(last);
+         });
+}
 
 std::string Index::time_text() const {
   const std::chrono::sys_time<std::chrono::seconds> time{std::chrono::seconds(time_ms / 1000)};
@@ -187,14 +210,18 @@ std::string encode_index(const Index& index) {
     }
     put_bytes(facts, index.context);
   }
-  if (!index.predecessors.empty() || !index.slots.empty() || index.key_count) {
+  const bool has_count = index.key_count || !index.ends.empty();
+  if (!index.predecessors.empty() || !index.slots.empty() || has_count) {
     put_bytes(facts, index.predecessors);
   }
-  if (!index.slots.empty() || index.key_count) {
+  if (!index.slots.empty() || has_count) {
     put_bytes(facts, index.slots);
   }
-  if (index.key_count) {
-    put_varint(facts, *index.key_count);
+  if (has_count) {
+    put_varint(facts, index.key_count.value_or(unknown_key_count));
+  }
+  if (!index.ends.empty()) {
+    put_bytes(facts, index.ends);
   }
   std::string out;
   put_bytes(out, facts);
@@ -233,8 +260,12 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
   if (!facts.at_end()) {
     index.slots = facts.bytes();
   }
+  if (const auto count = facts.at_end() ? unknown_key_count : facts.varint();
+      count != unknown_key_count) {
+    index.key_count = count;
+  }
   if (!facts.at_end()) {
-    index.key_count = facts.varint();
+    index.ends = facts.bytes();
   }
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();

@@ -92,6 +92,9 @@ struct Index {
   // Of the state, in a backup of files; not known before 0.4.0. `backups_in` also sets it for
   // records.
   std::optional<std::uint64_t> key_count{};
+  // A version vector with the last op of each origin that is sealed in `cut`. Its own seals cover
+  // the origins whose last op the node no longer knew. Empty before 0.4.0.
+  std::string ends{};
 
   [[nodiscard]] VersionVector applied() const;  // `cut`, decoded
   [[nodiscard]] Content content() const {
@@ -101,6 +104,10 @@ struct Index {
   [[nodiscard]] std::uint64_t bytes() const;  // of all records or files
   // True if the node had seen every write that the other backup has.
   [[nodiscard]] bool covers(const Index& other) const;
+  // True if this backup has ops beyond the last op of a sealed origin: the cluster has lost them.
+  // `sealed` has the seals of a node, and `sealed_ends` is as `ends`.
+  [[nodiscard]] bool has_lost_writes(const VersionVector& sealed,
+                                     std::string_view sealed_ends) const;
   [[nodiscard]] std::string time_text() const;  // "2030-01-31T12:00:00Z"
 
   friend bool operator==(const Index&, const Index&) = default;

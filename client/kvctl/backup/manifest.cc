@@ -123,6 +123,18 @@ FileResult<std::vector<std::string>> read_manifest(const std::string& path) {
                          : manifest_problem(path, "has no backup of the slots " + missing.text());
 }
 
+std::set<std::string> names_in_manifests(const std::string& folder) {
+  std::set<std::string> names;
+  for (const std::string& manifest : manifests_in(fs::path(folder).parent_path())) {
+    for (const fs::path path : paths_in_manifest(manifest).value_or(std::vector<std::string>())) {
+      if (path.parent_path().filename() == fs::path(folder).filename()) {
+        names.insert(path.filename());
+      }
+    }
+  }
+  return names;
+}
+
 void delete_old_manifests(const std::string& directory) {
   for (const std::string& manifest : manifests_in(directory)) {
     if (names_deleted_backup(manifest)) {

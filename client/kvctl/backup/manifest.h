@@ -1,6 +1,7 @@
 // The manifest names one backup of each shard ("Manifest" in docs/internals/backup-format.md).
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,8 @@ namespace starling::backup {
                                                      const std::vector<std::string>& backups);
 // The paths of its backups. Fails unless they cover every slot once.
 [[nodiscard]] FileResult<std::vector<std::string>> read_manifest(const std::string& path);
+// The names of the backups in the folder of a shard that a manifest lists.
+[[nodiscard]] std::set<std::string> names_in_manifests(const std::string& folder);
 // Deletes the manifests of which a backup is deleted.
 void delete_old_manifests(const std::string& directory);
 

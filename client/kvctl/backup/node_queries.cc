@@ -66,4 +66,11 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
   return facts;
 }
 
+// An older node ignores the key, and refuses the argument as a bad cursor.
+Result<std::string> ask_sealed_ends(NodeQueries& node) {
+  auto ends =
+      node.ask_for<std::string>({.code = CommandCode::backup, .key = "ends", .args = {"?"}});
+  return ends || ends.error().code != ErrorCode::bad_request ? std::move(ends) : std::string();
+}
+
 }  // namespace starling::backup

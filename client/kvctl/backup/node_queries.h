@@ -74,5 +74,7 @@ struct NodeFacts {
 };
 // Fails only if no node answers.
 [[nodiscard]] Result<NodeFacts> ask_facts(NodeQueries& node);
+// The value for Index::ends. Empty for a node before 0.4.0.
+[[nodiscard]] Result<std::string> ask_sealed_ends(NodeQueries& node);
 
 }  // namespace starling::backup

@@ -130,10 +130,12 @@ class Rewind {
   struct Log {
     LogSpool spool;
     std::string context;
+    std::string ends;  // as in Index
   };
 
   // nullopt if the node lacks writes that the backup has.
-  OrFailure<std::optional<Log>> read_log_of(cli::Session& session, const VersionVector& base) {
+  OrFailure<std::optional<Log>> read_log_of(cli::Session& session, const Index& backup) {
+    const VersionVector base = backup.applied();
     NodeQueries node = backup_queries(session);
     // Another member must not make the result shorter.
     if (required_ && !await_writes(session, *required_)) {
@@ -146,15 +148,19 @@ class Rewind {
     if (!extent) {
       return std::unexpected(failure_of(extent.error(), "backup", session));
     }
-    if (!base.leq(extent->applied)) {
+    const auto ends = ask_sealed_ends(node);
+    if (!ends) {
+      return std::unexpected(failure_of(ends.error(), "backup", session));
+    }
+    if (!base.leq(extent->applied) || backup.has_lost_writes(extent->applied, *ends)) {
       return std::nullopt;
     }
     required_ = required_.value_or(extent->applied);
     auto spool = TRY(LogSpool::read(session, base, *extent, point_.cut));
-    return Log{std::move(spool), extent->context};
+    return Log{std::move(spool), extent->context, *ends};
   }
 
-  OrFailure<std::optional<Log>> read_any_log(const VersionVector& base) {
+  OrFailure<std::optional<Log>> read_any_log(const Index& base) {
     auto log = read_log_of(session_, base);
     if (log || log.error().code != "log_gap") {
       return log;
@@ -174,9 +180,11 @@ class Rewind {
   // Returns nullopt and sets `problem` if the backup does not fit.
   OrFailure<std::optional<Index>> replay_onto(const Backup& base, std::string& problem) {
     const VersionVector known = base.index().applied();
-    auto log = TRY(read_any_log(known));
+    auto log = TRY(read_any_log(base.index()));
     if (!log) {
-      problem = "has writes that the node lacks: it is of another cluster, or the node is behind";
+      problem =
+          "has writes that the node lacks: it is of another cluster, or the node is behind or has "
+          "lost them";
       note(fmt::format("warning: {} {}", base.file().path(), problem));
       return std::nullopt;
     }
@@ -197,17 +205,18 @@ class Rewind {
       const Replayed replayed = TRY(or_failure(conversion->replay(order)));
       if (!point_.cut.until_ms || replayed.newest_of_base_ms < *cut_ms) {
         note("replayed the log onto " + base.file().path());
-        return finish(*conversion, order, replayed.applied);
+        return finish(*conversion, order, replayed.applied, log->ends);
       }
     }
     problem = too_late;
     return std::nullopt;
   }
 
-  OrFailure<Index> finish(Conversion& conversion, const Replay& order,
-                          const VersionVector& applied) {
+  OrFailure<Index> finish(Conversion& conversion, const Replay& order, const VersionVector& applied,
+                          const std::string& ends) {
     Index index = TRY(or_failure(conversion.receive(writer_)));
     index.time_ms = order.cut_ms;
+    index.ends = ends;
     index.cut.clear();
     put_version_vector(index.cut, applied);
     // A cut before such a command would also drop every other write since its start.

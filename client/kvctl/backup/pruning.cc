@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <optional>
 #include <ranges>
 #include <set>
 #include <system_error>
@@ -9,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/directory.h"
+#include "client/kvctl/backup/manifest.h"
 #include "common/try.h"
 
 namespace starling::backup {
@@ -21,9 +23,11 @@ bool has_needed_files(const Index& index, const std::vector<ListedBackup>& all) 
   });
 }
 
-// A backup that lacks a needed file does not count, so that it pushes out no sound one.
+// A backup that lacks a needed file does not count, so that it pushes out no sound one. Nor
+// does a backup outside `listed`, if that is given.
 std::set<std::string> names_beyond(const std::vector<ListedBackup>& all, const Index& fresh,
-                                   std::size_t keep) {
+                                   std::size_t keep,
+                                   const std::optional<std::set<std::string>>& listed) {
   std::set<std::string> names;
   std::size_t kept = 1;  // the fresh one, whatever the clocks said at the time of the others
   for (auto backup = all.rbegin(); backup != all.rend(); ++backup) {
@@ -32,7 +36,8 @@ std::set<std::string> names_beyond(const std::vector<ListedBackup>& all, const I
     }
     if (kept >= keep) {
       names.insert(backup->name);
-    } else if (has_needed_files(*backup->index, all)) {
+    } else if (has_needed_files(*backup->index, all) &&
+               (!listed || listed->contains(backup->name))) {
       ++kept;
     }
   }
@@ -80,10 +85,13 @@ std::vector<const ListedBackup*> before_falls(const std::vector<ListedBackup>& a
 
 }  // namespace
 
-FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep) {
+FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep, bool has_manifest) {
   const auto file = TRY(BackupFile::open(fresh));
-  const std::vector<ListedBackup> all = backups_in(std::filesystem::path(fresh).parent_path());
-  std::set<std::string> old = names_beyond(all, file.index(), keep);
+  const std::string folder = std::filesystem::path(fresh).parent_path();
+  const std::vector<ListedBackup> all = backups_in(folder);
+  std::set<std::string> old =
+      names_beyond(all, file.index(), keep,
+                   has_manifest ? std::optional(names_in_manifests(folder)) : std::nullopt);
   Pruning pruning;
   for (const ListedBackup* backup : before_falls(all, file.index())) {
     if (file.index().covers(*backup->index) && old.erase(backup->name) > 0) {

@@ -20,6 +20,9 @@ struct Pruning {
 // all. Deletes the older ones, but only those whose names kvctl has chosen, none that a
 // remaining backup needs, and none with writes that the fresh one has not seen. Also keeps the
 // backup before the largest and the latest fall in keys, if more than half of them went.
-[[nodiscard]] FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep);
+// `has_manifest`: the fresh one is in the folder of a shard. Then only backups that a manifest
+// lists count for `keep`, because the others are of runs that failed at another shard.
+[[nodiscard]] FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep,
+                                             bool has_manifest = false);
 
 }  // namespace starling::backup

@@ -39,6 +39,9 @@ ObjectRecord without_ttls(ObjectRecord record) {
   return record;
 }
 
+// Requires a cluster with several shards.
+const std::string& shard_name(const cli::Session& session) { return session.globals().shard->name; }
+
 // Restores into one shard, from the backups that have some of its slots. Stores references.
 class RestoreRun {
  public:
@@ -60,21 +63,26 @@ class RestoreRun {
   [[nodiscard]] const cli::Session& session() const { return session_; }
 
   // True if the shard has none of the nodes that wrote one of its backups.
-  bool is_rebuilt() {
-    return std::ranges::any_of(sources_, [&](const RestoreSource* source) {
-      return ask_to_begin(source->index(), wire::restore_dry_run) == 1;
-    });
+  Result<bool> is_rebuilt() {
+    for (const RestoreSource* source : sources_) {
+      const auto is_foreign = TRY(ask_to_begin(source->index(), wire::restore_dry_run));
+      if (is_foreign == 1) {
+        return true;
+      }
+    }
+    return false;
   }
 
   void note_left_out() const {
-    const std::string& name = session_.globals().shard->name;
+    const std::string& name = shard_name(session_);
     note(fmt::format(
         "shard {} was not lost, and is left out: deleted keys would come back. --shard {} "
         "restores into it",
         name, name));
   }
 
-  std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys) {
+  std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys,
+                                            const ClusterData::FindChange& find_change) {
     const auto facts = ask_facts(loader_.node());
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
@@ -90,8 +98,8 @@ class RestoreRun {
       records.insert(records.end(), source->cluster_records().begin(),
                      source->cluster_records().end());
     }
-    auto changes =
-        ClusterData(session_, loader_.node(), wants_default_user_, has_keys).compare(records);
+    auto changes = ClusterData(session_, loader_.node(), wants_default_user_, has_keys, find_change)
+                       .compare(records);
     if (!changes) {
       cli::Failure failure =
           failure_of(changes.error(), "restore", session_, loader_.node().is_greeted());
@@ -326,16 +334,58 @@ std::optional<cli::Failure> no_key_chosen(const cli::Invocation& call, std::uint
 }
 
 // The backup of a lost shard may be older than a split, and so have keys of healthy shards.
-void keep_rebuilt(std::list<RestoreRun>& runs) {
-  if (runs.size() > 1 && std::ranges::any_of(runs, &RestoreRun::is_rebuilt)) {
-    runs.remove_if([](RestoreRun& run) {
-      const bool is_healthy = !run.is_rebuilt();
-      if (is_healthy) {
+std::optional<cli::Failure> keep_rebuilt(std::list<RestoreRun>& runs) {
+  if (runs.size() <= 1) {
+    return std::nullopt;
+  }
+  std::set<const RestoreRun*> healthy;
+  for (RestoreRun& run : runs) {
+    const auto is_rebuilt = run.is_rebuilt();
+    if (!is_rebuilt) {
+      cli::Failure failure =
+          failure_of(is_rebuilt.error(), "restore", run.session(), run.node().is_greeted());
+      failure.what += fmt::format(" (shard {}); nothing was restored", shard_name(run.session()));
+      failure.advice += failure.advice.empty() ? "" : "; ";
+      failure.advice += "--shard NAME restores one shard";
+      return failure;
+    }
+    if (!*is_rebuilt) {
+      healthy.insert(&run);
+    }
+  }
+  if (healthy.size() < runs.size()) {
+    runs.remove_if([&](const RestoreRun& run) {
+      if (healthy.contains(&run)) {
         run.note_left_out();
       }
-      return is_healthy;
+      return healthy.contains(&run);
     });
   }
+  return std::nullopt;
+}
+
+// A ClusterData::FindChange that asks the shards without a run.
+Result<std::string> find_other_text(cli::Shards& shards, const std::list<RestoreRun>& runs,
+                                    const ObjectRecord& field) {
+  for (cli::Shard& shard : shards) {
+    if (std::ranges::any_of(
+            runs, [&](const RestoreRun& run) { return &run.session() == &shard.session; })) {
+      continue;
+    }
+    NodeQueries node(shard.session, shard.session.client(), "restore", "as long as --timeout says");
+    const auto differs = has_other_text(node, field);
+    if (!differs) {
+      return std::unexpected(
+          Error{ErrorCode::refused,
+                fmt::format("cannot ask shard {} whether users or libraries have changed since the "
+                            "backup: {}; --force restores them anyway",
+                            shard.route.claim.name, differs.error().message)});
+    }
+    if (*differs) {
+      return shard.route.claim.name;
+    }
+  }
+  return std::string();
 }
 
 // The users of the first shard come back only when all shards have their keys, so a run that has
@@ -362,7 +412,12 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
                     call.option("--shard")),
         "kvctl shard status");
   }
-  keep_rebuilt(runs);
+  if (auto failure = keep_rebuilt(runs)) {
+    return failure;
+  }
+  const auto find_change = [&](const ObjectRecord& field) {
+    return call.has("--force") ? std::string() : find_other_text(shards, runs, field);
+  };
   const auto any_has_keys = [&] {
     Result<bool> found = false;
     for (auto run = runs.begin(); run != runs.end() && found == false; ++run) {
@@ -373,7 +428,7 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
   std::optional<cli::Failure> failure;
   cli::EvictionCheck evictions;
   for (RestoreRun& run : runs) {
-    failure = failure ? failure : run.check_cluster(any_has_keys);
+    failure = failure ? failure : run.check_cluster(any_has_keys, find_change);
     if (!failure && !call.has("--dry-run")) {
       evictions.watch(run.session());
     }

@@ -199,6 +199,11 @@ class SnapshotCopy {
                                        seen, *keys_stored_)},
                      "backup", session_));
     }
+    auto ends = ask_sealed_ends(node_);
+    if (!ends) {
+      return std::unexpected(failure_of(ends.error(), "backup", session_));
+    }
+    index_.ends = std::move(*ends);
     if (auto finished = writer_.finish(index_); !finished) {
       return std::unexpected(failure_of(finished.error(), "backup"));
     }

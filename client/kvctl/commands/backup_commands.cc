@@ -72,7 +72,8 @@ std::vector<CommandSpec> backup_commands() {
                     "restore the default user and its password even if the cluster has keys"},
                    {"--force", "",
                     "also restore writes that an unreachable member may still have; they are "
-                    "doubled if it returns"},
+                    "doubled if it returns. Also restore users and libraries that differ at "
+                    "another shard"},
                    {"--shard", "NAME", "only the keys that this shard owns now"},
                    {"--kvd", "PATH",
                     "the program that reads a backup of --files; default: the kvd beside kvctl"}},

@@ -74,6 +74,15 @@ TEST_CASE("where origins ended is known of the latest, and of none from before t
   ends.note({2, 9, {}}, 5);
   CHECK_FALSE(ends.of({2, 5, 7}));
   CHECK(ends.of({2, 6, 7}) == 0);
+  VersionVector applied;
+  applied.seal(1, 200);
+  applied.seal(3, 4);
+  const VersionVector bound = ends.upper_bound(applied);
+  CHECK(bound.covers({{1, 100, 7}, 100}));
+  CHECK_FALSE(bound.covers({{1, 100, 7}, 101}));
+  CHECK_FALSE(bound.covers({{1, 150, 7}, 1}));
+  CHECK(bound.covers({{1, 84, 7}, 999}));  // forgotten
+  CHECK(bound.covers({{3, 4, 7}, 999}));   // never known
   const auto again = SealedOrigins::decode(ends.encode());
   REQUIRE(again);
   CHECK(again->of({1, 150, 7}) == 0);

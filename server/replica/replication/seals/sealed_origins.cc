@@ -71,6 +71,19 @@ VersionVector SealedOrigins::all() const {
   return all;
 }
 
+VersionVector SealedOrigins::upper_bound(const VersionVector& applied) const {
+  VersionVector bound;
+  for (const auto& [node, epoch] : applied.seals()) {
+    if (const auto known = by_node_.find(node);
+        known != by_node_.end() && known->second.upto >= epoch) {
+      bound.join(known->second.ends);
+    } else {
+      bound.seal(node, epoch);
+    }
+  }
+  return bound;
+}
+
 std::string SealedOrigins::encode() const {
   std::string out;
   put_u8(out, ends_version);

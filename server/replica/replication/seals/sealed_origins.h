@@ -18,6 +18,8 @@ namespace starling::replica {
 class SealedOrigins {
  public:
   static constexpr std::size_t kept = 16;
+  // The key of a `backup` command that asks for `upper_bound`.
+  static constexpr std::string_view query_key = "ends";
 
   // Records an applied seal. Origins of its node up to epoch `before` were sealed already. An
   // origin that the seal does not name has no accepted entries.
@@ -29,6 +31,9 @@ class SealedOrigins {
   [[nodiscard]] std::optional<std::uint64_t> of(const Origin& origin) const;
   // The last ops of all remembered origins.
   [[nodiscard]] VersionVector all() const;
+  // The same for the nodes that have a seal in `applied`. The result has a seal for the origins
+  // whose last op is unknown, so it covers every op that was, or may have been, accepted.
+  [[nodiscard]] VersionVector upper_bound(const VersionVector& applied) const;
 
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<SealedOrigins> decode(std::string_view bytes);
