@@ -105,7 +105,7 @@ def scenario_manifests_are_complete(lab):
 
 def scenario_keep_counts_complete_runs(lab):
     """a run that fails at one shard does not count for --keep at the other; backups from before the shards are named"""
-    (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"
+    first, backups = ShardedCluster(lab, 2).nodes[0], lab.path / "backups"
     first.ok("backup", backups, "--this-shard")
     first.ok("backup", backups, "--full")
     (backups / "s2").rename(lab.path / "s2")
@@ -146,8 +146,8 @@ def scenario_restore_of_a_lost_shard(lab):
     check_contains(new.fails(7, "restore", backups / "s2"), "cannot ask shard s1", "a shard that refuses to compare users")
     check_equal(ask(new, "DBSIZE"), 0, "keys after the refusals")
     ask(kept, "ACL", "SETUSER", "default", "+@all")
-    for source in backups, backups / "s2":
-        check_contains(new.kvctl("restore", source).stderr, "the user former was not restored", f"the restore of {source}")
+    for path in backups, backups / "s2":
+        check_contains(new.kvctl("restore", path).stderr, "the user former was not restored", f"the restore of {path}")
         found = [ask(new, "GET", "a"), sorted(ask(new, "ACL", "USERS")), ask(new, "FUNCTION", "LIST")]
         check_equal(found, [b"1", [b"default", b"same"], []], "key, users and libraries")
     check_equal(last_json(new.ok("restore", backups / "s2", "--force", "-o", "json"))["users"], ["app", "former"], "users with --force")

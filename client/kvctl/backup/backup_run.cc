@@ -251,8 +251,8 @@ void BackupRun::warn_of_missing_writes() const {
   if (const auto earlier = order_.to_directory && !order_.point ? previous_backup() : std::nullopt;
       earlier && !index_.covers(*earlier->index)) {
     note(fmt::format(
-        "warning: {} has writes that this backup lacks: the node is behind, or has restarted "
-        "with an empty directory; a restore of {} takes the newest backup anyway",
+        "warning: {} has writes that this backup lacks: the node is behind, or has lost "
+        "them; a restore of {} takes the newest backup anyway",
         earlier->path, order_.target));
   }
 }
