@@ -126,7 +126,7 @@ def scenario_a_running_redis_and_back(lab):
         a.ok("flag", "a flag", "on")
         target.client.set("list", "of another type before")
         for _ in range(2):
-            said = json.loads(b.ok("export", "--to-redis", target.address, "--force", "-o", "json"))
+            said = json.loads(b.ok("export", "--to-redis", target.address, "-o", "json"))
             check_equal(contents(target.address), wanted, "keys in the other Redis")
     a.fails(1, "import", "--from-redis", redis.address)
     a.fails(2, "import")
@@ -146,7 +146,7 @@ def scenario_hyperloglogs_move_both_ways(lab):
         check_equal(counts(here), counts(redis.client), "counts after the import")
         here.pfadd("small", "y", "z")
         here.pfadd("large", *range(10_000, 30_000))
-        a.ok("export", "--to-redis", redis.address, "--force")
+        a.ok("export", "--to-redis", redis.address)
         check_equal(counts(redis.client), counts(here), "counts after the export")
         check_equal(here.pfcount("small"), 3, "of the small one")
 
@@ -232,7 +232,7 @@ def scenario_an_export_to_a_redis_with_fewer_databases(lab):
         a.ok("set", "key", "twenty", "--db", "20")
         a.ok("set", "other", "twenty", "--db", "20")
         for _ in range(2):
-            said = a.kvctl("export", "--to-redis", redis.address, "--force")
+            said = a.kvctl("export", "--to-redis", redis.address)
             check_equal(said.returncode, 0, said.stderr)
             check_contains(said.stderr, "exported 3 keys", "the summary")
             check_contains(said.stderr, 'left out: 2 × in database 20, which that Redis does not have: "key", "other"', "the reason")
@@ -243,18 +243,17 @@ def scenario_an_export_to_a_redis_with_fewer_databases(lab):
 
 
 def scenario_guards_of_an_export(lab):
-    """an export refuses a Redis with keys and a node of its own cluster, and warns at a partitioned node"""
+    """an export refuses a node of its own cluster, and warns at a Redis with keys and at a partitioned node"""
     need_redis_py()
     a, b = lab.cluster("a", "b")
     a.ok("set", "kept", "1")
     with source() as redis:
         client(redis.address, db=3).set("deleted since", 1)
-        check_contains(a.fails(1, "export", "--to-redis", redis.address), "has 1 keys", "a Redis with keys")
-        check_equal(redis.client.keys(), [], "keys after the refusal")
+        check_contains(a.kvctl("export", "--to-redis", redis.address).stderr, "has 1 keys", "a Redis with keys")
         for node in a, b:
-            check_contains(a.fails(1, "export", "--to-redis", node.doors["resp"], "--force"), "of this cluster itself", node.name)
+            check_contains(a.fails(1, "export", "--to-redis", node.doors["resp"]), "of this cluster itself", node.name)
         with cut_off(a):
-            for target in [lab.path / "a.ndjson"], ["--to-redis", redis.address, "--force"]:
+            for target in [lab.path / "a.ndjson"], ["--to-redis", redis.address]:
                 eventually(lambda: "warning: a cannot reach b" in a.kvctl("export", *target).stderr, f"the warning for {target}")
 
 

@@ -93,11 +93,9 @@ def scenario_keys_go_to_their_masters(lab):
         owner = slot * 3 // 16384
         r.set("{tag}list", "of another type before")
         cluster.open_slot(slot, owner, (owner + 1) % 3)
-        for node in cluster.clients:
-            address = "{host}:{port}".format(**node.connection_pool.connection_kwargs)
-            check_contains(a.fails(1, "export", "--to-redis", address), "has 1 keys", "a key at one of the masters")
+        check_contains(a.kvctl("export", "--to-redis", cluster.address).stderr, "has 1 keys", "a key at one of the masters")
         for _ in range(2):
-            said = json.loads(a.ok("export", "--to-redis", cluster.address, "--force", "-o", "json"))
+            said = json.loads(a.ok("export", "--to-redis", cluster.address, "-o", "json"))
             check_equal(said, {"keys": 2003, "left_out": {}}, "the summary")
         cluster.move_keys(slot, owner, (owner + 1) % 3)
         cluster.close_slot(slot, (owner + 1) % 3)

@@ -88,9 +88,6 @@ std::vector<CommandSpec> bulk_commands() {
        .options = {{"--to-redis", "URL",
                     "write to the Redis at host:port instead, or to the masters of a cluster, of "
                     "which one node is enough"},
-                   {"--force", "",
-                    "write to a Redis that has keys; each key replaces the one of its name, and "
-                    "the others stay"},
                    {"--redis-ca", "FILE",
                     "CA certificate of a rediss:// server, if the system does not trust it"},
                    {"--redis-skip-hostname-check", "", "accept any certificate of that CA"},
@@ -98,9 +95,8 @@ std::vector<CommandSpec> bulk_commands() {
                    {"--redis-key", "FILE", "private key of that certificate"}},
        .details =
            "Reads from snapshots of the node. A large collection spans several lines with the same "
-           "key. A Redis must be empty; flags and registers "
-           "with several values have no equivalent there and are counted. --db 3 writes only "
-           "database 3, "
+           "key. In a Redis each key replaces what was there under its name; flags and registers "
+           "with several values have no equivalent and are counted. --db 3 writes only database 3, "
            "not with --to-redis. URL is that of `import --from-redis`, with TLS, too.",
        .examples = "kvctl export backup.ndjson\nkvctl export | gzip > backup.ndjson.gz\n"
                    "kvctl export --to-redis 127.0.0.1:6379",

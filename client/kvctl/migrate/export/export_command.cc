@@ -23,8 +23,7 @@ std::string problem_of_export(const Invocation& call) {
     return names_files ? "--redis-ca, --redis-cert and --redis-key apply only to --to-redis"
            : call.has("--redis-skip-hostname-check")
                ? "--redis-skip-hostname-check applies only to --to-redis"
-           : call.has("--force") ? "--force applies only to --to-redis"
-                                 : "";
+               : "";
   }
   if (!call.args.empty()) {
     return "requires either a file or --to-redis URL";

@@ -81,33 +81,14 @@ migration::RedisResult<void> export_libraries(Session& session, RedisTarget& tar
   return {};
 }
 
-// An export deletes no other keys, so those that were deleted here would stay in the target. At a
-// node of this cluster it would delete each stream before it has read the groups.
-std::optional<Failure> unfit_target(RedisTarget& target, const migration::RedisServer& server,
-                                    Shards& shards, bool is_forced) {
-  const std::string address = server.url.address();
-  for (Shard& shard : shards) {
-    if (is_member(target.connection(), shard.session)) {
-      return import_failure(fmt::format("export: {} is a node of this cluster itself", address),
-                            "name the address of the Redis");
-    }
+// An export deletes no other keys, so those that were deleted here stay in the target.
+void warn_of_present_keys(RedisTarget& target, const Globals& globals) {
+  if (const auto keys = target.count_present_keys(); keys && *keys > 0) {
+    print_note(globals, "export",
+               fmt::format("warning: the Redis has {} keys already, and keeps those that were "
+                           "deleted here; for an exact copy, run FLUSHALL there and export again",
+                           *keys));
   }
-  if (is_forced) {
-    return std::nullopt;
-  }
-  const auto keys = target.count_present_keys();
-  if (!keys) {
-    return redis_failure("export", server, keys.error().after("cannot count its keys: "),
-                         "--force skips the check that it is empty");
-  }
-  if (*keys > 0) {
-    return import_failure(
-        fmt::format(
-            "export: the Redis at {} has {} keys; those that were deleted here would stay there",
-            address, *keys),
-        "empty it with FLUSHALL, or give --force to replace only the keys of the same names");
-  }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -121,9 +102,8 @@ int export_to_redis(Session& session, const Invocation& call) {
   const auto broken = [&](const migration::RedisError& error) {
     return fail(
         globals,
-        redis_failure(
-            "export", *server, error,
-            "run the command again with --force: it overwrites the keys that it has written"));
+        redis_failure("export", *server, error,
+                      "run the same command again: it overwrites the keys that it has written"));
   };
   auto target = RedisTarget::open(*server, redis_timeout);
   if (!target) {
@@ -133,9 +113,15 @@ int export_to_redis(Session& session, const Invocation& call) {
   if (!shards) {
     return fail(globals, session, "export", shards.error());
   }
-  if (const auto failure = unfit_target(*target, *server, *shards, call.has("--force"))) {
-    return fail(globals, *failure);
+  // At a node of this cluster, the export would delete each stream before it has read the groups.
+  for (Shard& shard : *shards) {
+    if (is_member(target->connection(), shard.session)) {
+      return fail(globals, import_failure(fmt::format("export: {} is a node of this cluster itself",
+                                                      server->url.address()),
+                                          "name the address of the Redis"));
+    }
   }
+  warn_of_present_keys(*target, globals);
   warn_of_unreachable_members(*shards);
   ExportPages pages(*shards);
   StreamStates streams(*shards);
