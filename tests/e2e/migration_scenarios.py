@@ -6,7 +6,7 @@ import signal
 import subprocess
 import time
 
-from harness import BIN, check, check_contains, check_equal, eventually, free_address, freeze, need_redis_py
+from harness import BIN, check, check_contains, check_equal, cut_off, eventually, free_address, freeze, need_redis_py
 
 # With each of these settings Redis encodes the same values differently, in memory and so in dump files.
 FORMS = {
@@ -240,6 +240,21 @@ def scenario_an_export_to_a_redis_with_fewer_databases(lab):
             check_equal(sorted(redis.client.keys()), [b"counted", b"key"], "keys of database 0")
             check_equal(redis.client.get("key"), b"zero", "the value of database 0")
             check_equal(client(redis.address, db=9).get("key"), b"nine", "the value of database 9")
+
+
+def scenario_guards_of_an_export(lab):
+    """an export refuses a node of its own cluster, and warns at a Redis with keys and at a partitioned node"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    a.ok("set", "kept", "1")
+    with source() as redis:
+        client(redis.address, db=3).set("deleted since", 1)
+        check_contains(a.kvctl("export", "--to-redis", redis.address).stderr, "has 1 keys", "a Redis with keys")
+        for node in a, b:
+            check_contains(a.fails(1, "export", "--to-redis", node.doors["resp"]), "of this cluster itself", node.name)
+        with cut_off(a):
+            for target in [lab.path / "a.ndjson"], ["--to-redis", redis.address]:
+                eventually(lambda: "warning: a cannot reach b" in a.kvctl("export", *target).stderr, f"the warning for {target}")
 
 
 def scenario_consumer_groups_go_back(lab):

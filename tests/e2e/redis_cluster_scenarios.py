@@ -93,6 +93,7 @@ def scenario_keys_go_to_their_masters(lab):
         owner = slot * 3 // 16384
         r.set("{tag}list", "of another type before")
         cluster.open_slot(slot, owner, (owner + 1) % 3)
+        check_contains(a.kvctl("export", "--to-redis", cluster.address).stderr, "has 1 keys", "a key at one of the masters")
         for _ in range(2):
             said = json.loads(a.ok("export", "--to-redis", cluster.address, "-o", "json"))
             check_equal(said, {"keys": 2003, "left_out": {}}, "the summary")

@@ -62,6 +62,7 @@ int run_export(Session& session, const Invocation& call) {
   if (!shards) {
     return fail(globals, session, "export", shards.error());
   }
+  warn_of_unreachable_members(*shards);
   ExportPages pages(*shards);
   bool is_first = true;
   do {

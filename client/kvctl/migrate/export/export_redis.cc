@@ -81,6 +81,16 @@ migration::RedisResult<void> export_libraries(Session& session, RedisTarget& tar
   return {};
 }
 
+// An export deletes no other keys, so those that were deleted here stay in the target.
+void warn_of_present_keys(RedisTarget& target, const Globals& globals) {
+  if (const auto keys = target.count_present_keys(); keys && *keys > 0) {
+    print_note(globals, "export",
+               fmt::format("warning: the Redis has {} keys already, and keeps those that were "
+                           "deleted here; for an exact copy, run FLUSHALL there and export again",
+                           *keys));
+  }
+}
+
 }  // namespace
 
 int export_to_redis(Session& session, const Invocation& call) {
@@ -103,6 +113,16 @@ int export_to_redis(Session& session, const Invocation& call) {
   if (!shards) {
     return fail(globals, session, "export", shards.error());
   }
+  // At a node of this cluster, the export would delete each stream before it has read the groups.
+  for (Shard& shard : *shards) {
+    if (is_member(target->connection(), shard.session)) {
+      return fail(globals, import_failure(fmt::format("export: {} is a node of this cluster itself",
+                                                      server->url.address()),
+                                          "name the address of the Redis"));
+    }
+  }
+  warn_of_present_keys(*target, globals);
+  warn_of_unreachable_members(*shards);
   ExportPages pages(*shards);
   StreamStates streams(*shards);
   target->set_stream_state(
