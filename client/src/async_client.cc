@@ -1,5 +1,4 @@
-#include <algorithm>
-#include <limits>
+#include <utility>
 
 #include <asio/associated_executor.hpp>
 #include <asio/async_result.hpp>
@@ -57,34 +56,20 @@ asio::awaitable<Result<BatchReply>> run_on(std::weak_ptr<Dispatcher> dispatcher,
   co_return BatchReply(std::move(*reply));
 }
 
-asio::awaitable<Result<bool>> sell_on(std::weak_ptr<Dispatcher> dispatcher, std::string key,
-                                      std::uint8_t db, std::int64_t amount) {
+// Runs the coroutine `work` on the strand of the dispatcher.
+template <typename T, typename... Args>
+asio::awaitable<Result<T>> spawn_on(std::weak_ptr<Dispatcher> dispatcher,
+                                    asio::awaitable<Result<T>> (*work)(std::shared_ptr<Dispatcher>,
+                                                                       Args...),
+                                    Args... args) {
   auto alive = dispatcher.lock();
   if (!alive) {
     co_return std::unexpected(closed_error());
   }
   const Engine::Strand strand = alive->strand();
-  auto spawned = asio::co_spawn(
-      strand, sell_from_escrow(std::move(alive), std::move(key), db, amount), asio::use_awaitable);
+  auto spawned =
+      asio::co_spawn(strand, work(std::move(alive), std::move(args)...), asio::use_awaitable);
   co_return co_await std::move(spawned);
-}
-
-asio::awaitable<Result<std::int64_t>> min_count_on(std::weak_ptr<Dispatcher> dispatcher,
-                                                   std::vector<Command> commands,
-                                                   CallOptions options) {
-  std::int64_t lowest = std::numeric_limits<std::int64_t>::max();
-  for (Command& command : commands) {
-    std::vector<Command> request;
-    request.push_back(std::move(command));
-    const auto reply = co_await execute_on(dispatcher, std::move(request), options);
-    auto count = reply ? Decoder<FromRedis<std::int64_t>>::decode_value(reply->values.front())
-                       : std::unexpected(reply.error());
-    if (!count) {
-      co_return count;
-    }
-    lowest = std::min(lowest, *count);
-  }
-  co_return lowest;
 }
 
 asio::awaitable<Result<bool>> release_lease(std::shared_ptr<Lease> lease) {
@@ -148,13 +133,12 @@ asio::awaitable<Result<std::int64_t>> AsyncClient::publish(std::string channel, 
 
 asio::awaitable<Result<std::int64_t>> AsyncClient::wait_for_replicas(
     std::size_t replicas, std::chrono::milliseconds timeout) {
-  return min_count_on(dispatcher_, replica_waits(*dispatcher_, replicas, timeout),
-                      replica_wait_call(*dispatcher_, timeout));
+  return spawn_on(dispatcher_, count_replicas, replicas, timeout);
 }
 
 asio::awaitable<Result<bool>> AsyncClient::take_from_escrow(std::string key, std::uint8_t db,
                                                             std::int64_t amount) {
-  return sell_on(dispatcher_, std::move(key), db, amount);
+  return spawn_on(dispatcher_, sell_from_escrow, std::move(key), db, amount);
 }
 
 asio::awaitable<Result<AsyncLock>> AsyncClient::lock(std::string key, LockOptions options) {

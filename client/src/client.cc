@@ -1,5 +1,3 @@
-#include <algorithm>
-#include <limits>
 #include <utility>
 
 #include <starling/client.h>
@@ -54,14 +52,7 @@ Result<std::int64_t> Client::publish(std::string channel, std::string text) {
 
 Result<std::int64_t> Client::wait_for_replicas(std::size_t replicas,
                                                std::chrono::milliseconds timeout) {
-  const Dispatcher& dispatcher = *thread_->dispatcher();
-  std::int64_t lowest = std::numeric_limits<std::int64_t>::max();
-  for (Command& wait : replica_waits(dispatcher, replicas, timeout)) {
-    auto count =
-        TRY(call<FromRedis<std::int64_t>>(std::move(wait), replica_wait_call(dispatcher, timeout)));
-    lowest = std::min(lowest, count);
-  }
-  return lowest;
+  return thread_->run_and_wait(count_replicas(thread_->dispatcher(), replicas, timeout));
 }
 
 std::string Client::token() const { return thread_->dispatcher()->token(); }

@@ -302,14 +302,9 @@ ClientStatus Dispatcher::status() const {
   return status;
 }
 
-std::vector<shard::Slot> Dispatcher::used_slots() const {
+SessionTokens Dispatcher::tokens() const {
   const std::lock_guard lock(state_->mutex);
-  std::vector<shard::Slot> slots;
-  slots.reserve(shards_.size());
-  for (const auto& [id, target] : shards_) {
-    slots.push_back(target->slot);
-  }
-  return slots;
+  return state_->tokens;
 }
 
 // ---------------------------------------------------------------- a call
@@ -366,7 +361,6 @@ Result<Dispatcher::TargetPtr> Dispatcher::owner_of(shard::Slot slot) {
     return std::unexpected(unowned_slot_error(slot));
   }
   TargetPtr target = make_target(route->claim, std::move(options));
-  target->slot = slot;
   const std::lock_guard lock(state_->mutex);
   return shards_[route->claim.id] = std::move(target);
 }

@@ -53,8 +53,8 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
   [[nodiscard]] ClientStatus status() const;
   [[nodiscard]] const Options& options() const { return options_; }
   [[nodiscard]] const Engine::Strand& strand() const { return strand_; }
-  // One for each shard to which calls have been routed.
-  [[nodiscard]] std::vector<shard::Slot> used_slots() const;
+  // A copy of the session, which all siblings share.
+  [[nodiscard]] SessionTokens tokens() const;
 
  private:
   using Clock = Engine::Clock;
@@ -67,7 +67,6 @@ class Dispatcher : public std::enable_shared_from_this<Dispatcher> {
     std::vector<Call> held;
     std::size_t held_bytes = 0;
     bool awaits_routes = false;
-    shard::Slot slot = 0;  // one of its shard
   };
   using TargetPtr = std::shared_ptr<Target>;
   using Then = std::move_only_function<void(Dispatcher&, Result<Reply>)>;

@@ -18,22 +18,22 @@ namespace {
 // Long enough for gifts and sales of other nodes to reach the client's node.
 constexpr std::chrono::seconds escrow_replication_timeout{1};
 constexpr std::chrono::milliseconds escrow_retry_pause{20};
-constexpr std::chrono::milliseconds escrow_ask_pause{250};  // a gift is under way meanwhile
+constexpr std::chrono::milliseconds escrow_ask_pause{250};       // a gift is under way meanwhile
+constexpr std::int64_t max_escrow_amount = 999'999'999'999'999;  // as in escrow.lua
 
 bool has_error_word(const Result<Reply>& reply, std::string_view word) {
   return !reply && reply.error().message.starts_with(std::string(word) + " ");
 }
 
-// The library refuses before it writes, which the client cannot know of other functions.
-Error escrow_error(Error error) {
-  if (error.message.starts_with("UNSAFE ")) {
-    return {ErrorCode::refused, std::move(error.message)};
+// The library refuses before it writes, which the client cannot know of other functions. The first
+// word of an error reply is its code, but Redis has none for a missing function.
+Error escrow_error(const Result<Reply>& reply) {
+  const Error& error = reply.error();
+  if (has_error_word(reply, "UNSAFE")) {
+    return {ErrorCode::refused, error.message};
   }
-  if (error.message.starts_with("ERR the amount")) {
-    return {ErrorCode::bad_request, std::move(error.message)};
-  }
-  if (error.message.starts_with("WRONGTYPE ")) {
-    return {ErrorCode::wrong_type, std::move(error.message)};
+  if (error.code == ErrorCode::wrong_type) {
+    return {error.code, error.message};
   }
   if (error.message.starts_with("ERR Function not found")) {
     return {ErrorCode::unsupported, "the library escrow is missing; run `kvctl escrow load`"};
@@ -89,7 +89,7 @@ asio::awaitable<Result<bool>> EscrowSale::run() {
       co_return taken.has_value();
     }
     if (!has_error_word(taken, "ELSEWHERE")) {
-      co_return std::unexpected(escrow_error(taken.error()));
+      co_return std::unexpected(escrow_error(taken));
     }
     std::string word;
     std::istringstream(taken.error().message) >> word >> home_ >> missing_;
@@ -118,7 +118,7 @@ asio::awaitable<Result<bool>> EscrowSale::run() {
 // Asks all nodes at once, so the nearest ones give, and a hung one delays nobody.
 asio::awaitable<std::vector<std::string>> EscrowSale::find_holders() {
   std::map<std::string, Wakeup::Answer> asked;
-  for (const EndpointStatus& endpoint : client_->status().endpoints) {
+  for (const EndpointStatus& endpoint : client_->for_database(db_)->status().endpoints) {
     if (!skipped_.contains(endpoint.address) && !asked.contains(endpoint.address)) {
       asked[endpoint.address] = call(*client_->for_node(endpoint.address), CommandCode::redis_read,
                                      texts("FCALL_RO", "escrow_share", "1", key_));
@@ -175,6 +175,10 @@ asio::awaitable<bool> EscrowSale::ask_for_gifts() {
 asio::awaitable<Result<bool>> sell_from_escrow(std::shared_ptr<Dispatcher> dispatcher,
                                                std::string key, std::uint8_t db,
                                                std::int64_t amount) {
+  if (amount < 1 || amount > max_escrow_amount) {
+    co_return std::unexpected(Error{
+        ErrorCode::bad_request, "ERR the amount must be a positive integer of up to 15 digits"});
+  }
   EscrowSale sale(std::move(dispatcher), std::move(key), db, amount);
   co_return co_await sale.run();
 }

@@ -31,13 +31,13 @@ inline constexpr std::string_view select_reply = "+OK\r\n";
 [[nodiscard]] std::string key_in_slot(shard::Slot slot, const std::string& prefix = {});
 // Options::reply_margin, but no more than the time of an ordinary call.
 [[nodiscard]] std::chrono::milliseconds reply_margin(const Dispatcher& dispatcher);
-// WAIT for each shard that the client has used, and the options of such a call.
-[[nodiscard]] std::vector<Command> replica_waits(const Dispatcher& dispatcher, std::size_t replicas,
-                                                 std::chrono::milliseconds timeout);
+// Sends WAIT to each shard whose writes the session has seen, and returns the lowest count. Only on
+// the strand of the dispatcher.
+asio::awaitable<Result<std::int64_t>> count_replicas(std::shared_ptr<Dispatcher> dispatcher,
+                                                     std::size_t replicas,
+                                                     std::chrono::milliseconds timeout);
 [[nodiscard]] CallOptions waiting_call(const Dispatcher& dispatcher,
                                        std::chrono::milliseconds timeout);
-[[nodiscard]] CallOptions replica_wait_call(const Dispatcher& dispatcher,
-                                            std::chrono::milliseconds timeout);
 [[nodiscard]] Result<RedisReplies> parse_redis_replies(const Value& value);
 
 // Sends pipelines, and lets one coroutine wait for any of their answers.

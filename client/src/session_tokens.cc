@@ -1,6 +1,7 @@
 #include "client/src/session_tokens.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "crdt/origin_stream.h"
@@ -64,6 +65,30 @@ void SessionTokens::attach(wire::Request& request, shard::ShardId shard) const {
     std::ranges::for_each(line->second, add);
   }
   add(shard);
+}
+
+std::optional<std::vector<shard::Slot>> SessionTokens::slots_with_writes(
+    const shard::Routes& routes) const {
+  std::set<shard::Slot> slots;
+  const auto add_owners = [&](shard::ShardId id) {
+    bool has_owner = false;
+    for (const shard::Route& route : routes) {
+      if ((id == 0 || route.claim.is_or_descends_from(id)) && !route.claim.slots.empty()) {
+        slots.insert(route.claim.slots.ranges().front().first);
+        has_owner = true;
+      }
+    }
+    return has_owner;
+  };
+  if (!unsharded_.empty()) {
+    add_owners(0);
+  }
+  for (const auto& [id, seen] : seen_) {
+    if (!seen.empty() && !add_owners(id)) {
+      return std::nullopt;
+    }
+  }
+  return std::vector(slots.begin(), slots.end());
 }
 
 void SessionTokens::learn_ancestors(const shard::Routes& routes) {

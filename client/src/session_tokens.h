@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,6 +23,13 @@ class SessionTokens {
 
   // Sets the token of a request to this shard, with the vectors of the shards that it comes from.
   void attach(wire::Request& request, shard::ShardId shard) const;
+
+  // True once an answer or a token has named a shard.
+  [[nodiscard]] bool has_shards() const { return !seen_.empty(); }
+  // One slot of each shard whose writes the session has seen. Nullopt if the routes lack such a
+  // shard.
+  [[nodiscard]] std::optional<std::vector<shard::Slot>> slots_with_writes(
+      const shard::Routes& routes) const;
 
   void learn_ancestors(const shard::Routes& routes);
   [[nodiscard]] bool descends(shard::ShardId shard, shard::ShardId from) const;

@@ -196,6 +196,15 @@ TEST_CASE("a lock has one owner beyond its TTL, and each owner gets a greater to
   CHECK(a.lock("s:lock", {}).has_value());
 }
 
+TEST_CASE("an assignment releases the lock that it replaces") {
+  Client a(options_of("NODE_A"));
+  auto first = a.lock("s:replaced", {});
+  auto second = a.lock("s:assigned", {});
+  first.value() = std::move(second.value());
+  CHECK(first->is_held());
+  CHECK(a.lock("s:replaced", {}).has_value());
+}
+
 TEST_CASE("a lock on an ordinary key names the rule to add, and writes nothing") {
   Client a(options_of("NODE_A"));
   const auto lock = a.lock("plain:report", {.timeout = 1h});

@@ -37,6 +37,22 @@ TEST_CASE(
   CHECK(writes_of_node(20).leq(request.token));
 }
 
+TEST_CASE(
+    "a wait for replicas goes to the shards with writes of the session, and to their halves") {
+  const auto first_slot = [](const shard::Route& route) {
+    return route.claim.slots.ranges().front().first;
+  };
+  SessionTokens tokens;
+  tokens.join(lower_route.claim.id, {});
+  tokens.join(upper_route.claim.id, writes_of_node(10));
+  CHECK(tokens.slots_with_writes({lower_route, upper_route}) ==
+        std::vector{first_slot(upper_route)});
+  CHECK_FALSE(tokens.slots_with_writes({lower_route}).has_value());
+  tokens.join(whole_route.claim.id, writes_of_node(20));
+  CHECK(tokens.slots_with_writes({lower_route, upper_route}) ==
+        std::vector{first_slot(lower_route), first_slot(upper_route)});
+}
+
 TEST_CASE("a token that is cut off changes nothing") {
   SessionTokens writer;
   writer.join(lower_route.claim.id, writes_of_node(20));

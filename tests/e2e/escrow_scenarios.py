@@ -10,7 +10,7 @@ import threading
 
 import manual
 from harness import BIN, ROOT, check, check_contains, check_equal, count_up, cut_off, eventually
-from shards import ShardedCluster
+from shards import ShardedCluster, slot_of
 from strong_scenarios import Client, ask
 
 SAFE = ("--sync", "always")
@@ -124,6 +124,27 @@ def scenario_shards(lab):
     with buyer(cluster.nodes[0]) as handle:
         for key in "abcd":
             check_equal([handle(f"{verb} {key} 2") for verb in ("add", "take", "take")], ["2", "true", "false"], f"the stock {key}")
+
+
+def scenario_another_database_and_shard(lab):
+    """outside database 0, a sale gets gifts, and a wait for replicas asks the shard of the sale and no other"""
+    first, second = ShardedCluster(lab, 2, 2, flags=SAFE).shards
+    key = next(f"stock{number}" for number in range(99) if slot_of(f"stock{number}") in second.slots)
+    home, holder = second.nodes
+    home.ok("escrow", "load")
+    home.wait_converged()
+    holder.ok("--db", "1", "redis", "FCALL", "escrow_add", "1", key, "10")
+    holder.wait_converged()
+    with buyer(first.nodes[0]) as blocking, buyer(first.nodes[0], "async") as awaiting:
+        for handle in blocking, awaiting:
+            handle("select - 1")
+            eventually(lambda: handle(f"take {key} 1") == "true", "a sale from the share of another node")
+        with cut_off(holder):
+            for handle in blocking, awaiting:
+                check_equal([handle(f"take {key} 1"), handle("wait 1 50")], ["true", "0"], "a sale that no replica has")
+        first.nodes[1].kill()
+        for handle in blocking, awaiting:
+            check_equal(handle("wait 1 20000"), "1", "the replicas, while an unused shard has none")
 
 
 def scenario_partitions_and_kills(lab):

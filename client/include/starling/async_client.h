@@ -74,7 +74,8 @@ class AsyncLock : public BasicLock {
  public:
   AsyncLock(AsyncLock&&) noexcept = default;
   AsyncLock& operator=(AsyncLock&& other) noexcept {
-    lease_.swap(other.lease_);
+    AsyncLock replaced(std::move(other));  // its destructor releases the old lock
+    lease_.swap(replaced.lease_);
     return *this;
   }
   ~AsyncLock();

@@ -50,7 +50,8 @@ class Lock : public BasicLock {
  public:
   Lock(Lock&&) noexcept = default;
   Lock& operator=(Lock&& other) noexcept {
-    lease_.swap(other.lease_);
+    Lock replaced(std::move(other));  // its destructor releases the old lock
+    lease_.swap(replaced.lease_);
     return *this;
   }
   ~Lock();  // calls `release`
