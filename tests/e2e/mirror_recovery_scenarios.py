@@ -333,3 +333,55 @@ def scenario_concurrent_values(lab):
     check_equal(once(edge, a, "--down", "catalog:").returncode, 0, "exit code")
     check_equal(sorted(edge.ok("mv", "catalog:text").split()), ["a", "b"], "the values of the register")
     check_equal(sorted(ask(edge, "HKEYS", "catalog:h")), [b"new", b"old"], "the fields of the hash")
+
+
+def scenario_replaced_elements_keep_the_ttl(lab):
+    """a key whose elements are all replaced keeps its TTL, in an upload and in an adoption"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    run_all(edge, "HSET shop:adopted tea 1", "EXPIRE shop:adopted 3600", "HSET shop:uploaded tea 1", "EXPIRE shop:uploaded 3600")
+    once(edge, hub, "--up", "shop:")
+    save(edge)
+    changes = "HSET {} tea 2", "HSET {} milk 1", "HDEL {} tea"
+    run_all(edge, *(change.format("shop:uploaded") for change in changes))
+    for change in changes:
+        run_all(edge, change.format("shop:adopted"))
+        once(edge, hub, "--up", "shop:")
+    check(ask(hub, "TTL", "shop:uploaded") > 0, "the upload has removed the TTL")
+    suffer(edge, "older disk")
+    check_equal(once(edge, hub, "--up", "shop:", "--adopt").returncode, 0, "exit code of the adoption")
+    for node in hub, edge:
+        check_equal(ask(node, "HKEYS", "shop:adopted"), [b"milk"], f"the fields at {node.name}")
+        check(ask(node, "TTL", "shop:adopted") > 0, f"the adoption has removed the TTL at {node.name}")
+
+
+def scenario_two_edges_with_one_prefix(lab):
+    """the mirror of a replaced edge ends before it deletes a key of its successor, and its advice gives the prefix back"""
+    hub, old, new = (lab.node(name, *RETENTION) for name in ("hub", "old", "new"))
+    up = "--up", "shop:", "--adopt"
+    run_all(old, "SET shop:first 1")
+    with Service(lab, "-n", addresses(old), "mirror", "--hub", addresses(hub), *up) as mirror:
+        mirror.await_note("all keys are compared")
+        run_all(new, "SET shop:second 1")
+        check_equal(once(new, hub, *up).returncode, 0, "exit code of the adoption")
+        run_all(old, "SET shop:stale 1")
+        check_equal(mirror.exit_code(), 7, "exit code at the replaced edge")
+        check_contains(mirror.notes(), "another edge uploads this prefix", "the refusal")
+    check_equal(once(new, hub, *up).returncode, 0, "exit code at the new edge")
+    both = {"first": b"1", "second": b"1"}
+    check_equal((keys_of(new, "shop:"), keys_of(hub, "shop:")), (both, both), "the keys of the new edge and the hub")
+    check_equal(follow_advice(old, hub, "up", "shop:", mirror.notes()).returncode, 0, "exit code of the advice")
+    check_equal((once(new, hub, *up).returncode, keys_of(new, "shop:")), (7, both), "exit code and keys of the edge that lost the prefix")
+
+
+def scenario_two_directions(lab):
+    """separate mirrors copy no key in both directions, unless their hubs differ"""
+    hub, edge, other = (lab.node(name, *RETENTION) for name in ("hub", "edge", "other"))
+    down, up = ("--down", "shop:"), ("--up", "shop:sales:")
+    check_equal(once(edge, hub, *down).returncode, 0, "exit code of the download")
+    run_all(edge, "SET shop:sales:1 1")
+    check_contains(once(edge, hub, *up).stderr, "starling.mirror:down:shop:", "the refusal of the upload")
+    check_equal(once(edge, other, "--up", "shop:").returncode, 0, "exit code of an upload to another hub")
+    for flags in ["--overwrite"], []:
+        check_equal(once(edge, hub, *up, *flags).returncode, 0, f"exit code of the upload with {flags}")
+    check_contains(once(edge, hub, *down).stderr, "starling.mirror:up:shop:sales:", "the refusal of the download")
+    check_equal([ask(node, "GET", "shop:sales:1") for node in (edge, hub)], [b"1", b"1"], "the sale")

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/kvctl/feed/mirror/change_copier.h"
+#include "client/kvctl/feed/mirror/named_parts.h"
 #include "common/try.h"
 
 namespace starling::cli {
@@ -32,6 +33,23 @@ Result<RefusedKeys> keep_values(MirrorSide& edge, const std::vector<KeyChange>& 
     }
   }
   return refused;
+}
+
+// A `remove` may come before the `put` that kept a key alive. The key is then empty for a moment,
+// and loses its TTL.
+Result<void> copy_changes_and_ttls(CopySides& sides, std::vector<KeyChange> changes,
+                                   std::set<std::string>& whole_keys) {
+  std::set<std::string_view> collections;
+  std::vector<KeyChange> names;
+  for (const KeyChange& change : changes) {
+    if ((change.kind == KeyChange::Kind::put || change.kind == KeyChange::Kind::remove) &&
+        collections.insert(change.key).second) {
+      names.push_back(ttl_change(change.key, std::nullopt));
+    }
+  }
+  TRY(copy_changes(sides, std::move(changes), whole_keys));
+  auto ttls = TRY(read_parts(sides.source, names));
+  return compare_changes(sides, sides.source, std::move(ttls), whole_keys);
 }
 
 }  // namespace
@@ -70,7 +88,7 @@ Result<RefusedKeys> adopt_later_uploads(MirrorSide& hub, MirrorSide& edge, Mirro
       return refused;
     }
     std::set<std::string> keys;
-    TRY(copy_changes(sides, std::move(changes), keys));
+    TRY(copy_changes_and_ttls(sides, std::move(changes), keys));
     if (auto refused = copy_keys(sides, keys); !refused || !refused->empty()) {
       return refused;
     }

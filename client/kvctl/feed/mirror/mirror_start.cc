@@ -13,6 +13,14 @@
 #include "common/try.h"
 
 namespace starling::cli {
+namespace {
+
+// "starling.mirror:up@spare:shop17:" gives "shop17:".
+std::string prefix_of_mirror_state(const std::string& key) {
+  return key.substr(key.find(':', mirror_state_prefix.size()) + 1);
+}
+
+}  // namespace
 
 std::string mirror_subject(const MirrorPlan& plan) {
   return fmt::format("mirror --{} '{}'", plan.direction(), escaped(plan.prefix));
@@ -37,31 +45,89 @@ Result<MirrorStart::Way> MirrorStart::prepare() {
                   "the mirror would delete them at the hub, or download them again and again",
                   "start the edge without --max-data, or with --maxmemory-policy noeviction");
   }
-  const auto uploads = TRY(plan_.is_up ? guard_.uploads_at_hub() : std::nullopt);
+  uploads_at_hub_ = TRY(plan_.is_up ? guard_.uploads_at_hub() : std::nullopt);
   TRY(state_.load());
+  const bool has_state = !state_->owner_cursor.empty() || state_->is_adopting;
+  if (has_state && guard_.is_of_other_edge(uploads_at_hub_) && !plan_.overwrites) {
+    return refuse(
+        "another edge uploads this prefix",
+        "it has replaced this edge or has the same --up, or this edge was restored to a "
+        "time before it lost its data",
+        fmt::format("stop one of the mirrors, or give each edge its own prefix. To replace "
+                    "the keys of the hub by those of this edge, {}. If the hub is newer, "
+                    "first do the same with --down",
+                    overwrite_with("up")));
+  }
+  TRY(plan_.overwrites ? Result<void>() : exclude_other_direction());
   const std::int64_t skew_ms = TRY(measure_clock_skew(edge_, hub_, state_->clock_skew_ms));
   hub_.set_clock_skew(skew_ms);
   Way way = Way::compare_all;
   if (!state_->owner_cursor.empty()) {
-    way = TRY(begin_with_cursors(uploads));
+    way = TRY(begin_with_cursors());
   }
-  const bool has_state = !state_->owner_cursor.empty() || state_->is_adopting;
   if (plan_.is_up && has_state && eviction.periods != state_->eviction_periods) {
-    *state_ = {.is_adopting = true};
+    *state_ = {.is_adopting = true, .edge_id = state_->edge_id};
     way = Way::compare_all;
   }
   state_->eviction_periods = eviction.periods;
   if (state_->owner_cursor.empty()) {
-    TRY(begin_without_cursors(uploads.has_value()));
+    TRY(begin_without_cursors());
   }
-  state_->uploads = std::max(state_->uploads, uploads.value_or(0));
+  TRY(plan_.is_up ? guard_.claim_prefix(uploads_at_hub_) : Result<void>());
+  state_->uploads = std::max(state_->uploads, count_at_hub());
   return way;
+}
+
+// ---------------------------------------------------------------- other mirrors of the edge
+
+Result<std::vector<KeyChange>> MirrorStart::overlapping_states(std::string_view direction) {
+  MirrorSide states(MirrorSide::Role::edge, plan_.edge,
+                    {.prefix = fmt::format("{}{}", mirror_state_prefix, direction), .db = plan_.db},
+                    link_);
+  std::vector<KeyChange> found;
+  do {
+    auto changes = TRY(states.next());
+    for (KeyChange& state : changes) {
+      if (state.kind == KeyChange::Kind::set && state.key != plan_.state_key() &&
+          prefixes_overlap(prefix_of_mirror_state(state.key), plan_.prefix)) {
+        found.push_back(std::move(state));
+      }
+    }
+  } while (states.is_scanning());
+  return found;
+}
+
+// An edge may pass keys from one hub on to another.
+Result<bool> MirrorStart::has_same_hub(const KeyChange& opposite_state) {
+  const MirrorState state = MirrorState::decode(opposite_state.value);
+  MirrorSide hub(MirrorSide::Role::hub, plan_.hub,
+                 {.prefix = prefix_of_mirror_state(opposite_state.key), .db = plan_.db}, link_);
+  const CursorState cursor = TRY(hub.resume(plan_.is_up ? state.owner_cursor : state.copy_cursor));
+  return cursor != CursorState::foreign;
+}
+
+Result<void> MirrorStart::exclude_other_direction() {
+  const auto states = TRY(overlapping_states(plan_.is_up ? "down" : "up"));
+  for (const KeyChange& state : states) {
+    const bool conflicts = TRY(has_same_hub(state));
+    if (conflicts && !plan_.overwrites) {
+      return refuse("the edge copies keys of this prefix in the other direction, too",
+                    "each mirror would undo the writes that the other one copies",
+                    "choose prefixes that do not overlap. If the other mirror no longer runs, "
+                    "delete its state at the edge, the key " +
+                        escaped_key(state.key));
+    }
+    if (conflicts) {
+      TRY(edge_.client().command({"DEL", state.key}, plan_.db));
+    }
+  }
+  return {};
 }
 
 // ---------------------------------------------------------------- without cursors
 
 // The owner may be an edge with a new disk, or the wrong hub.
-Result<void> MirrorStart::begin_without_cursors(bool hub_has_uploads) {
+Result<void> MirrorStart::begin_without_cursors() {
   TRY(check_new_hub());
   const bool copy_has_keys = TRY(has_keys(plan_.is_up ? hub_ : edge_));
   if (!copy_has_keys) {
@@ -76,7 +142,7 @@ Result<void> MirrorStart::begin_without_cursors(bool hub_has_uploads) {
                             overwrite_with("down"));
   }
   std::string doubt = TRY(other_upload());
-  if (doubt.empty() && hub_has_uploads && !state_->is_adopting) {
+  if (doubt.empty() && uploads_at_hub_ && !state_->is_adopting) {
     doubt = TRY(restore_without_state());
   }
   if (!doubt.empty()) {
@@ -99,20 +165,10 @@ Result<void> MirrorStart::begin_without_cursors(bool hub_has_uploads) {
 
 // An edge has one history. An adoption from a hub that lags would undo what another one has.
 Result<std::string> MirrorStart::other_upload() {
-  const std::string of_uploads = std::string(mirror_state_prefix) + "up";
-  MirrorSide states(MirrorSide::Role::edge, plan_.edge, {.prefix = of_uploads, .db = plan_.db},
-                    link_);
-  do {
-    const auto changes = TRY(states.next());
-    for (const KeyChange& state : changes) {
-      const std::string prefix = state.key.substr(state.key.find(':', of_uploads.size()) + 1);
-      if (state.kind == KeyChange::Kind::set && state.key != plan_.state_key() &&
-          prefixes_overlap(prefix, plan_.prefix)) {
-        return "the edge also uploads these keys by the state " + escaped_key(state.key);
-      }
-    }
-  } while (states.is_scanning());
-  return {};
+  const auto states = TRY(overlapping_states("up"));
+  return states.empty()
+             ? ""
+             : "the edge also uploads these keys by the state " + escaped_key(states.front().key);
 }
 
 // A merge would take the values of a backup for new ones.
@@ -160,6 +216,7 @@ Result<bool> MirrorStart::has_keys(MirrorSide& side) {
 }
 
 Result<void> MirrorStart::adopt_missing() {
+  TRY(guard_.claim_prefix(uploads_at_hub_));
   const bool has_begun = std::exchange(state_->is_adopting, true) && !state_->copy_cursor.empty();
   const auto cursor = TRY(has_begun ? hub_.resume(state_->copy_cursor) : CursorState::expired);
   if (cursor != CursorState::valid) {
@@ -181,12 +238,11 @@ Result<void> MirrorStart::check_adopted(Result<RefusedKeys> outcome) {
 
 // ---------------------------------------------------------------- with cursors
 
-Result<MirrorStart::Way> MirrorStart::begin_with_cursors(
-    std::optional<std::uint64_t> uploads_at_hub) {
+Result<MirrorStart::Way> MirrorStart::begin_with_cursors() {
   const auto of_edge = TRY(edge_.resume(plan_.is_up ? state_->owner_cursor : state_->copy_cursor));
   const auto of_hub = TRY(hub_.resume(plan_.is_up ? state_->copy_cursor : state_->owner_cursor));
-  const bool edge_is_older = plan_.is_up && (uploads_at_hub ? *uploads_at_hub > state_->uploads
-                                                            : of_edge == CursorState::foreign);
+  const bool edge_is_older = plan_.is_up && (uploads_at_hub_ ? count_at_hub() > state_->uploads
+                                                             : of_edge == CursorState::foreign);
   // Without the writes that it lacks, the side that is read would take the other one back in time.
   if ((!plan_.is_up || edge_is_older ? of_hub : of_edge) == CursorState::behind &&
       !plan_.overwrites) {
@@ -201,7 +257,7 @@ Result<MirrorStart::Way> MirrorStart::begin_with_cursors(
     TRY(check_new_hub());
   }
   if (edge_is_older) {
-    TRY(catch_up_with_hub(of_hub, uploads_at_hub.value_or(0)));
+    TRY(catch_up_with_hub(of_hub));
   } else if (of_hub == CursorState::foreign && !plan_.overwrites) {
     TRY(accept_other_hub());
   }
@@ -242,12 +298,13 @@ Result<void> MirrorStart::accept_other_hub() {
 }
 
 // The feed of the hub tells what the edge has uploaded since its state, if it still reaches back.
-Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t uploads_at_hub) {
+Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub) {
   const std::string cause = "the edge was restored from a backup, or runs on an older disk";
   const std::string other = TRY(other_upload());
-  const bool may_adopt = of_hub == CursorState::valid && other.empty();
+  const bool may_adopt =
+      of_hub == CursorState::valid && other.empty() && !guard_.is_of_other_edge(uploads_at_hub_);
   if (may_adopt && plan_.adopts) {
-    const std::string kept = fmt::format("{}replaced:{}:", mirror_state_prefix, uploads_at_hub);
+    const std::string kept = fmt::format("{}replaced:{}:", mirror_state_prefix, count_at_hub());
     print_note(globals_, mirror_subject(plan_),
                fmt::format("{}; downloading its later uploads. The keys that they replace stay for "
                            "a week, with the prefix {}",
@@ -262,7 +319,7 @@ Result<void> MirrorStart::catch_up_with_hub(CursorState of_hub, std::uint64_t up
                   "--adopt downloads the later uploads first");
   }
   // A hub with a count but no keys has received their deletes.
-  const bool may_be_newer = TRY(uploads_at_hub > 0 ? true : has_keys(hub_));
+  const bool may_be_newer = TRY(count_at_hub() > 0 ? true : has_keys(hub_));
   if (!may_be_newer || plan_.overwrites) {
     return {};
   }

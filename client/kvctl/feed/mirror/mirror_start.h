@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/feed/mirror/key_copier.h"
@@ -30,22 +32,31 @@ class MirrorStart {
 
   // Adopts keys if that is needed and allowed.
   [[nodiscard]] Result<Way> prepare();
-  // The reason of an error of `prepare`, if the mirror must not begin.
+  // Refuses if the edge has a state that copies some of these keys in the other direction, with the
+  // same hub. --overwrite deletes such a state instead.
+  [[nodiscard]] Result<void> exclude_other_direction();
+  // The reason of an error of these two, if the mirror must not begin.
   [[nodiscard]] const std::optional<Failure>& refusal() const { return refusal_; }
 
  private:
   using CursorState = MirrorSide::CursorState;
 
-  [[nodiscard]] Result<void> begin_without_cursors(bool hub_has_uploads);
+  [[nodiscard]] Result<void> begin_without_cursors();
+  // The states of other mirrors with this direction whose prefixes overlap this one.
+  [[nodiscard]] Result<std::vector<KeyChange>> overlapping_states(std::string_view direction);
+  [[nodiscard]] Result<bool> has_same_hub(const KeyChange& opposite_state);
   // Each returns a reason why an adoption is not safe, or an empty text.
   [[nodiscard]] Result<std::string> other_upload();
   [[nodiscard]] Result<std::string> restore_without_state();
-  [[nodiscard]] Result<Way> begin_with_cursors(std::optional<std::uint64_t> uploads_at_hub);
+  [[nodiscard]] Result<Way> begin_with_cursors();
   [[nodiscard]] Result<void> check_new_hub();
   [[nodiscard]] Result<void> check_no_other_mirror();
   [[nodiscard]] Result<void> accept_other_hub();
   [[nodiscard]] Result<void> adopt_missing();
-  [[nodiscard]] Result<void> catch_up_with_hub(CursorState of_hub, std::uint64_t uploads_at_hub);
+  [[nodiscard]] Result<void> catch_up_with_hub(CursorState of_hub);
+  [[nodiscard]] std::uint64_t count_at_hub() const {
+    return uploads_at_hub_ ? uploads_at_hub_->count : 0;
+  }
   [[nodiscard]] Result<void> check_adopted(Result<RefusedKeys> outcome);
   [[nodiscard]] static Result<bool> has_keys(MirrorSide& side);
   [[nodiscard]] std::unexpected<Error> refuse_to_choose(std::string cause);
@@ -60,6 +71,7 @@ class MirrorStart {
   MirrorLink& link_;
   StoredMirrorState& state_;
   UploadGuard& guard_;
+  std::optional<UploadGuard::Uploads> uploads_at_hub_;
   std::optional<Failure> refusal_;
 };
 

@@ -18,6 +18,7 @@ MirrorState MirrorState::decode(const std::string& text) {
             .copy_cursor = json.value("copy", ""),
             .hub = json.value("hub", ""),
             .is_adopting = json.value("adopting", false),
+            .edge_id = json.value("edge_id", ""),
             .uploads = json.value("uploads", std::uint64_t{0}),
             .eviction_periods = json.value("eviction_periods", std::int64_t{0}),
             .clock_skew_ms = json.value("clock_skew_ms", std::int64_t{0})};
@@ -31,6 +32,7 @@ std::string MirrorState::encode() const {
                         {"copy", copy_cursor},
                         {"hub", hub},
                         {"adopting", is_adopting},
+                        {"edge_id", edge_id},
                         {"uploads", uploads},
                         {"eviction_periods", eviction_periods},
                         {"clock_skew_ms", clock_skew_ms}}

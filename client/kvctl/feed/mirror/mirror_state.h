@@ -17,7 +17,8 @@ struct MirrorState {
   std::string hub{};  // its addresses
   // The edge lacks keys that the hub has to give back. `copy_cursor` tells how far that is.
   bool is_adopting = false;
-  std::uint64_t uploads = 0;          // the number of rounds that have written to the hub
+  std::string edge_id{};      // for --up: random, and also beside the count of uploads at the hub
+  std::uint64_t uploads = 0;  // the number of rounds that have written to the hub
   std::int64_t eviction_periods = 0;  // of the edge when it last had all of its keys
   std::int64_t clock_skew_ms = 0;     // by which the hub is ahead
 

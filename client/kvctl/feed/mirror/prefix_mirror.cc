@@ -98,7 +98,12 @@ Result<void> PrefixMirror::begin() {
                fmt::format("the clock of the hub is {} s {} that of the edge; TTLs are converted",
                            std::abs(skew_ms) / 1000, skew_ms < 0 ? "behind" : "ahead of"));
   }
-  return way == MirrorStart::Way::resume && !has_stepped ? Result<void>() : compare_all();
+  if (way == MirrorStart::Way::resume && !has_stepped) {
+    return {};
+  }
+  TRY(compare_all());
+  // The state is stored now, so of two mirrors that start together at least one sees the other.
+  return start_.exclude_other_direction();
 }
 
 // Each side names all of its keys, so the mirror needs no list of them.

@@ -1,11 +1,12 @@
 #include "client/kvctl/feed/mirror/upload_guard.h"
 
-#include <cstdlib>
+#include <sstream>
 #include <string>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
+#include "client/kvctl/os/random_id.h"
 #include "common/try.h"
 #include "crdt/internal_db.h"
 
@@ -18,10 +19,34 @@ std::string upload_count_key(const MirrorPlan& plan) {
 
 }  // namespace
 
-Result<std::optional<std::uint64_t>> UploadGuard::uploads_at_hub() {
+// The value is "COUNT ID".
+Result<std::optional<UploadGuard::Uploads>> UploadGuard::uploads_at_hub() {
   const auto text = TRY(hub_.client().string(upload_count_key(plan_), internal_db).get());
-  return text ? std::optional<std::uint64_t>(std::strtoull(text->c_str(), nullptr, 10))
-              : std::nullopt;
+  if (!text) {
+    return std::nullopt;
+  }
+  Uploads uploads;
+  std::istringstream(*text) >> uploads.count >> uploads.edge_id;
+  return uploads;
+}
+
+std::future<Result<Reply>> UploadGuard::write_count(std::uint64_t count) {
+  const std::string text = std::to_string(count) + " " + state_->edge_id;
+  return hub_.client().start({{CommandCode::set, internal_db, upload_count_key(plan_), {text}}},
+                             hub_.native_call(0));
+}
+
+bool UploadGuard::is_of_other_edge(const std::optional<Uploads>& uploads) const {
+  return uploads && !uploads->edge_id.empty() && uploads->edge_id != state_->edge_id;
+}
+
+// The hub gets the ID before the stored state does, so an interrupted claim can be repeated.
+Result<void> UploadGuard::claim_prefix(const std::optional<Uploads>& at_hub) {
+  if (state_->edge_id.empty()) {
+    state_->edge_id = random_hex_id();
+  }
+  TRY(is_of_other_edge(at_hub) ? write_count(at_hub->count).get() : Result<Reply>());
+  return {};
 }
 
 // A node before 0.4.0 tells only its status, and only with the permission for that.
@@ -55,13 +80,15 @@ Result<void> UploadGuard::before_upload() {
   if (count_written_.valid()) {
     return state_.store();
   }
+  const auto at_hub = TRY(uploads_at_hub());
+  if (is_of_other_edge(at_hub) || (at_hub && at_hub->count > state_->uploads)) {
+    return std::unexpected(
+        Error{ErrorCode::behind, "the hub has uploads that this mirror has not sent"});
+  }
   ++state_->uploads;
   TRY(state_.store());
   TRY(edge_.run({{"WAITAOF", "1", "0", "3000"}}));
-  const std::string key = upload_count_key(plan_);
-  count_written_ =
-      hub_.client().start({{CommandCode::set, internal_db, key, {std::to_string(state_->uploads)}}},
-                          hub_.native_call(0));
+  count_written_ = write_count(state_->uploads);
   return {};
 }
 
