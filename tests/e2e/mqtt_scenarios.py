@@ -266,13 +266,14 @@ def scenario_no_loops(lab):
 
 
 def scenario_a_loop_between_clusters_ends(lab):
-    """two clusters that store and publish each other's keys stop writing"""
+    """two clusters that store and publish each other's keys stop writing, and warn"""
     nodes = lab.node("a"), lab.node("b")
     with Broker(lab) as broker, contextlib.ExitStack() as bridges:
         bridges.enter_context(broker.bridge(nodes[0], "--publish", "a/b/", "--topic-prefix", "b/"))
         bridges.enter_context(broker.bridge(nodes[1], "--publish", "a/b/", "--topic-prefix", "a/b/"))
         for node, options in zip(nodes, [("--keys", "a/b/#"), ("--keys", "b/#", "--key-prefix", "a/")]):
-            bridges.enter_context(broker.bridge(node, *options)).await_note("subscribed")
+            bridge = bridges.enter_context(broker.bridge(node, *options))
+            bridge.await_note("subscribed")
         run_all(nodes[0], "SET a/b/tea 3", "SET a/b/offer 2 EX 100")
         eventually(lambda: ask(nodes[1], "MGET", "a/b/tea", "a/b/offer") == [b"3", b"2"], "the keys are copied")
 
@@ -282,6 +283,7 @@ def scenario_a_loop_between_clusters_ends(lab):
             return before == [ask(node, "SESSION") for node in nodes]
 
         eventually(is_quiet, "the writes end")
+        eventually(lambda: run_all(nodes[0], "INCR a/b/n") and "they can undo later writes" in bridge.notes(), "the warning")
 
 
 def scenario_tls_and_a_password(lab):
@@ -459,6 +461,69 @@ def scenario_a_broker_restart_is_reported(lab):
             broker.restart()
             check_equal(bridge.exit_code(), 7, "the exit code")
             check_contains(node.kvctl("doctor").stdout, "refuses the connection", "the last report")
+
+
+def scenario_a_broker_crash_undoes_no_message(lab):
+    """a retained message from the last save of Mosquitto replaces no later one, whether or not the bridge restarts, too"""
+    node, saved = lab.node("a"), lab.path / "mosquitto.db"
+    with Broker(lab, "allow_anonymous true", "persistence true", f"persistence_location {lab.path}/") as broker:
+        broker.publish("sensors/door", b"closed", "-r")
+        with broker.bridge(node, *INBOUND) as bridge:
+            bridge.await_note("subscribed")
+            await_stored(broker, node)
+            broker.publish("sensors/later", b"1", "-q", "0")
+            eventually(lambda: ask(node, "EXISTS", "in:sensors/later"), "the bridge has acknowledged the retained message")
+            broker.process.send_signal(signal.SIGUSR1)
+            eventually(saved.exists, "the broker saves its state")
+            for crashes, value in enumerate([b"open", b"ajar"], 1):
+                broker.publish("sensors/door", value, "-r")
+                await_stored(broker, node)
+                await_stored(broker, node)  # and its digest
+                if crashes == 2:
+                    bridge.kill()
+                broker.__exit__()
+                broker.__enter__()
+                if crashes == 2:
+                    bridge.start()
+                bridge.await_note("subscribed", crashes + 1)
+                check_equal(ask(node, "GET", "in:sensors/door"), value, "the key")
+                check_equal(bridge.notes().count("the retained message of sensors/door is not stored"), crashes, "warnings")
+            bridge.kill()
+            broker.publish("sensors/door", b"locked", "-r", "-q", "0")
+            bridge.start()
+            eventually(lambda: ask(node, "GET", "in:sensors/door") == b"locked", "a later connection fetches retained messages again")
+
+
+def scenario_failover_to_a_node_that_lacks_messages(lab):
+    """there, the message of a bridge wins although the key has its value, and an empty message is reported"""
+    a, b = lab.cluster("a", "b", flags=["--sync", "always"])
+    of_bridge = "-r", "-V", "5", "-D", "publish", "user-property", "starling-from", "elsewhere"
+    with Broker(lab) as broker, Service(lab, "-n", addresses(a, b), "mqtt", "--broker", broker.address, *INBOUND) as bridge:
+        bridge.await_note("subscribed")
+        broker.publish("sensors/door", b"closed", *of_bridge)
+        await_stored(broker, a)
+        a.wait_converged()
+        a.ok("partition")
+        broker.publish("sensors/door", b"open", *of_bridge)
+        broker.publish("sensors/alarm", b"on")
+        await_stored(broker, a)
+        a.kill()
+        broker.publish("sensors/door", b"closed", *of_bridge)
+        broker.publish("sensors/alarm", b"")
+        bridge.await_note("the empty message of sensors/alarm may be undone")
+        a.start()
+        a.wait_converged()
+        check_equal(ask(b, "GET", "in:sensors/door"), b"closed", "the key")
+
+        def deletes_without_warning():
+            before = bridge.notes().count("may be undone")
+            broker.publish("sensors/alarm", b"")
+            await_stored(broker, b)
+            await_stored(broker, b)
+            return bridge.notes().count("may be undone") == before
+
+        eventually(deletes_without_warning, "the warnings end")
+        check_equal(ask(b, "EXISTS", "in:sensors/alarm"), 0, "the deleted key")
 
 
 def scenario_a_restored_copy_has_its_own_session(lab):

@@ -57,6 +57,26 @@ void EchoFilter::remove_echoes(std::vector<InboundMessage>& messages) {
     }
     return is_echo;
   });
+  for (const InboundMessage& message : messages) {
+    warn_if_published_again(message);
+  }
+}
+
+// A message does not tell where its value was first written, so a loop looks like a chain.
+void EchoFilter::warn_if_published_again(const InboundMessage& message) {
+  const auto publishes_key = [&](const auto& publisher) {
+    return !publisher.second.is_of_other_cluster &&
+           (plan_.key_prefix + message.topic).starts_with(publisher.second.prefix);
+  };
+  if (!has_warned_of_loop_ && !message.publisher.empty() &&
+      std::ranges::any_of(publishers_, publishes_key)) {
+    has_warned_of_loop_ = true;
+    status_.note(fmt::format(
+        "messages such as that of {} come from a bridge, and this cluster publishes their keys "
+        "again. If they return to their source, they can undo later writes. Let each key travel "
+        "in one direction",
+        escaped_key(message.topic)));
+  }
 }
 
 }  // namespace starling::cli

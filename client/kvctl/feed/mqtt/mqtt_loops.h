@@ -30,12 +30,14 @@ class EchoFilter {
   };
 
   void load_publishers();
+  void warn_if_published_again(const InboundMessage& message);
 
   const BridgePlan& plan_;
   MessageStore& store_;
   BridgeStatus& status_;
   std::map<std::string, Publisher> publishers_;
   bool has_warned_ = false;
+  bool has_warned_of_loop_ = false;
 };
 
 }  // namespace starling::cli

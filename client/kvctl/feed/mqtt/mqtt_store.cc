@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <iterator>
 #include <map>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -19,6 +20,8 @@ namespace {
 
 // A SET with IFDNE and this digest always writes, but fails for a key of another type.
 constexpr const char* unused_digest = "0000000000000000";
+// The value of the completion field while the broker may have older messages than the digests.
+constexpr const char* broker_rollback_mark = "rollback";
 // A digest ends this much later than its message.
 constexpr std::int64_t digest_margin_s = 5;
 // Each hop rounds an expiry interval to seconds. Intervals that differ by less count as equal.
@@ -82,8 +85,37 @@ Result<Reply> MessageStore::execute(const std::vector<Command>& commands) {
     }
     status_.node_failed(reply.error());
     if (reply.error().code == behind) {  // the node may have lost its disk
-      node_.emplace(plan_.node);
+      leave_session();
     }
+  }
+}
+
+void MessageStore::leave_session() {
+  if (!former_session_) {
+    former_session_.emplace(plan_.node);
+  }
+  std::ignore = former_session_->join_token(node_->token());
+  node_.emplace(plan_.node);
+}
+
+// Takes the former session back once a node has its writes. Only deletes and messages of bridges
+// depend on them.
+void MessageStore::try_former_session(const std::vector<InboundMessage>& messages) {
+  using namespace std::chrono_literals;
+  const auto dependent = std::ranges::find_if(messages, [](const InboundMessage& message) {
+    return !message.is_for_stream && (message.payload.empty() || !message.publisher.empty());
+  });
+  const auto now = std::chrono::steady_clock::now();
+  if (!former_session_ || dependent == messages.end() || now < next_session_try_) {
+    return;
+  }
+  next_session_try_ = now + 2s;
+  const std::string key = plan_.key_prefix + dependent->topic;
+  const auto reply = former_session_->execute(
+      {{CommandCode::redis_read, plan_.db, key, {"EXISTS", key}}}, {.deadline = 200ms});
+  if (reply || reply.error().code == ErrorCode::refused) {
+    std::ignore = node_->join_token(former_session_->token());
+    former_session_.reset();
   }
 }
 
@@ -159,6 +191,10 @@ void MessageStore::mark_digests_complete(const std::string& client_id) {
   run_on_state({"HSET", digests_key_, completion_field_of(client_id), "1"});
 }
 
+void MessageStore::mark_broker_rollback(const std::string& client_id) {
+  run_on_state({"HSET", digests_key_, completion_field_of(client_id), broker_rollback_mark});
+}
+
 void MessageStore::track_key(const InboundMessage& message) {
   constexpr std::size_t max_topics = 100'000;
   if (!tracks_keys_ || message.is_replay || message.is_for_stream) {
@@ -186,13 +222,14 @@ bool MessageStore::is_seen(const InboundMessage& replay, const std::string& dige
 }
 
 // A message is written even if the key has its value, so that it wins against older writes that
-// this node lacks. Only the message of a bridge is not, which ends a loop between clusters.
+// this node lacks. Only the message of a bridge is not, which ends a loop between clusters,
+// unless the node is known to lack writes.
 std::vector<RedisCommand> MessageStore::commands_for(InboundMessage message,
                                                      const std::string& digest,
                                                      bool only_adds) const {
   const std::string key = plan_.key_prefix + message.topic;
   const std::int64_t seconds = message.expiry.seconds;
-  const bool skips_equal_value = !message.publisher.empty();
+  const bool skips_equal_value = !message.publisher.empty() && !former_session_;
   const std::string skipped_digest = skips_equal_value ? digest : unused_digest;
   std::vector<RedisCommand> commands;
   const auto set = [&](const auto&... options) {
@@ -250,6 +287,7 @@ std::map<std::string, MessageStore::KnownMessage> MessageStore::load_known_messa
   for (std::size_t i = 0; i < ttls.size(); ++i) {
     known[keys[i]].ttl_s = ttls[i].number().value_or(-1);
   }
+  has_broker_rollback_ = !digests.empty() && digests.front().text() == broker_rollback_mark;
   if (!digests.empty() && !digests.front().text() &&
       std::ranges::any_of(messages, &InboundMessage::is_replay) &&
       !std::exchange(lacks_digests_, true)) {
@@ -262,6 +300,7 @@ std::map<std::string, MessageStore::KnownMessage> MessageStore::load_known_messa
 }
 
 void MessageStore::store(std::vector<InboundMessage> messages) {
+  try_former_session(messages);
   std::map<std::string, KnownMessage> stored = load_known_messages(messages);
   std::map<std::string, KnownMessage> latest;  // of the keys with a retained message in this batch
   std::vector<Write> writes;
@@ -288,9 +327,16 @@ void MessageStore::store(std::vector<InboundMessage> messages) {
               escaped_key(message.topic)));
       continue;
     }
-    const bool only_adds =
-        message.is_replay && (keeps_all_keys_ || (lacks_digests_ && known.digest.empty()));
+    if (message.is_replay && has_broker_rollback_ && !known.digest.empty()) {
+      status_.dropped(1, fmt::format("the retained message of {} is not stored: after the restart "
+                                     "of the broker it may be older than the key",
+                                     escaped_key(message.topic)));
+      continue;
+    }
+    const bool only_adds = message.is_replay && (keeps_all_keys_ || has_broker_rollback_ ||
+                                                 (lacks_digests_ && known.digest.empty()));
     Write& added = writes.emplace_back(message.topic);
+    added.is_delete = message.payload.empty() && !message.is_for_stream;
     for (RedisCommand& words : commands_for(std::move(message), digest, only_adds)) {
       added.commands.push_back({CommandCode::redis, plan_.db, key, std::move(words)});
     }
@@ -299,6 +345,12 @@ void MessageStore::store(std::vector<InboundMessage> messages) {
   for (const Write& each : writes) {
     if (each.is_dropped) {  // the next replay tries again
       latest.erase(plan_.key_prefix + each.topic);
+    } else if (each.is_delete && former_session_) {
+      status_.dropped(
+          1, fmt::format("the empty message of {} may be undone: the node lacks earlier writes of "
+                         "the bridge, and cannot delete a value among them. Publish it again when "
+                         "the member with those writes is back. If it is gone, restart the bridge",
+                         escaped_key(each.topic)));
     }
   }
 

@@ -45,6 +45,8 @@ class MessageStore {
   // Records in the hash that it has all digests of this session. Without that field, as after an
   // eviction, a key may be newer than a replay that has no digest.
   void mark_digests_complete(const std::string& client_id);
+  // Until the next `mark_digests_complete`, also of a later run, replays only add keys.
+  void mark_broker_rollback(const std::string& client_id);
 
   // Returns when each message is stored, or can never be.
   void store(std::vector<InboundMessage> messages);
@@ -53,6 +55,7 @@ class MessageStore {
   struct Write {
     std::string topic;
     std::vector<Command> commands{};
+    bool is_delete = false;
     bool is_dropped = false;
   };
 
@@ -73,17 +76,23 @@ class MessageStore {
                                                        const std::string& digest,
                                                        bool only_adds) const;
   void track_key(const InboundMessage& message);
+  void leave_session();
+  void try_former_session(const std::vector<InboundMessage>& messages);
 
   const BridgePlan& plan_;
   BridgeStatus& status_;
   const std::string digests_key_;
   std::optional<Client> node_{plan_.node};
+  // Has the token of the bridge's writes that the node lacks, as after a failover.
+  std::optional<Client> former_session_;
+  std::chrono::steady_clock::time_point next_session_try_;
   OperationId operation_;
   bool has_state_ = true;
   bool skips_ttl_commands_ = false;
   bool tracks_keys_ = false;
   bool keeps_all_keys_ = false;  // newer_topics_ is full
   bool lacks_digests_ = false;
+  bool has_broker_rollback_ = false;
   std::string completion_field_;  // see mark_digests_complete
   std::chrono::steady_clock::time_point replays_expected_at_;
   // The hashes of topics whose latest message on this connection was not retained.
