@@ -373,6 +373,24 @@ def scenario_two_edges_with_one_prefix(lab):
     check_equal((once(new, hub, *up).returncode, keys_of(new, "shop:")), (7, both), "exit code and keys of the edge that lost the prefix")
 
 
+def scenario_later_uploads_under_a_running_mirror(lab):
+    """a mirror that is rolled back with its memory adopts the later uploads, here those of a copy of the edge"""
+    hub, edge, later = (lab.node(name, *RETENTION) for name in ("hub", "edge", "later"))
+    up = "--up", "shop:", "--adopt"
+    run_all(edge, "SET shop:first 1")
+    once(edge, hub, *up)
+    edge.ok("backup", lab.path / "backup")
+    later.ok("restore", lab.path / "backup")
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(hub), *up) as mirror:
+        state = ask(edge, "GET", "starling.mirror:up:shop:")
+        eventually(lambda: run_all(edge, "INCR other") and ask(edge, "GET", "starling.mirror:up:shop:") != state, "the mirror runs")
+        run_all(later, "SET shop:second 1")
+        check_equal(once(later, hub, *up).returncode, 0, "exit code of the later upload")
+        run_all(edge, "SET shop:third 1")
+        mirror.await_note("downloading its later uploads")
+        eventually(lambda: len(keys_of(edge, "shop:")) == len(keys_of(hub, "shop:")) == 3, "both sides have all keys")
+
+
 def scenario_two_directions(lab):
     """separate mirrors copy no key in both directions, unless their hubs differ"""
     hub, edge, other = (lab.node(name, *RETENTION) for name in ("hub", "edge", "other"))
