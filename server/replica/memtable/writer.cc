@@ -38,7 +38,7 @@ CellView put_changed(CellEditor& edit, const Cells& cells, Cells::Found place, N
 }
 
 bool has_field_deadline(const Cells& cells) {
-  if (cells.last_kind() < CellKind::hash_field) {
+  if (cells.is_end({}) || cells.last_kind() < CellKind::hash_field) {
     return false;
   }
   const Cells::Position at = cells.lower_bound(CellName::first_at(CellKind::field_deadline));
