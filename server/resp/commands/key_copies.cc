@@ -17,7 +17,6 @@
 #include "server/resp/commands/families.h"
 #include "server/resp/events/key_events.h"
 #include "server/resp/server.h"
-#include "server/resp/session/session.h"
 #include "server/resp/values/elements.h"
 
 namespace starling::resp {
@@ -195,7 +194,7 @@ void rename_to(Call& call, bool only_if_free) {
 void rename_(Call& call) { rename_to(call, false); }
 void renamenx(Call& call) { rename_to(call, true); }
 
-// Reads a database number. If it is invalid or forbidden, answers the error and returns nullopt.
+// Reads a database number. If it is invalid, answers the error and returns nullopt.
 std::optional<std::uint8_t> database(const Call& call, std::size_t argument) {
   const auto number = call.integer(argument);
   if (!number) {
@@ -205,14 +204,7 @@ std::optional<std::uint8_t> database(const Call& call, std::size_t argument) {
     call.reply.error("ERR DB index is out of range");
     return std::nullopt;
   }
-  const auto db = static_cast<std::uint8_t>(*number);
-  const AuthState& auth = call.session.auth();
-  if (!auth.is_unrestricted() && !auth.user()->may_use_database(db)) {
-    call.reply.error("NOPERM this user has no permissions to use the database " +
-                     std::to_string(db));
-    return std::nullopt;
-  }
-  return db;
+  return static_cast<std::uint8_t>(*number);
 }
 
 constexpr std::string_view same_objects = "ERR source and destination objects are the same";

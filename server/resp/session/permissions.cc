@@ -16,7 +16,7 @@ std::string_view reason_of(Denial denial) {
 
 // Redis reads keys that the request does not name only for users who may read all keys.
 std::string_view refused_option(const User& user, const CommandInfo& info, Args args) {
-  if (info.has(flag::reads_all_keys) && !user.may_read_all_databases(info)) {
+  if (info.has(flag::reads_all_keys) && !user.may_read_any_key(info)) {
     return "NOPERM this user has no permissions to access all keys, whose lost values are listed";
   }
   if (info.keys.search != KeySearch::sort_options || user.may_read_any_key(info)) {

@@ -51,9 +51,6 @@ Result<void> StoredMirrorState::store() {
   auto reply = edge_.command(
       stored_text_ ? RedisCommand{"SET", plan_.state_key(), text, "IFEQ", *stored_text_} : create,
       plan_.db);
-  if (reply && reply->is_nil() && !plan_.is_up) {
-    reply = edge_.command(create, plan_.db);
-  }
   if (!reply) {
     return std::unexpected(std::move(reply.error()));
   }

@@ -35,8 +35,7 @@ class StoredMirrorState {
 
   // True if the key has changed since the last `load` or `store`.
   [[nodiscard]] Result<bool> load();
-  // Fails if something else has changed the key meanwhile. A state of --down that is merely gone
-  // is written again.
+  // Fails if something else has changed the key meanwhile.
   [[nodiscard]] Result<void> store();
 
   MirrorState& operator*() { return state_; }

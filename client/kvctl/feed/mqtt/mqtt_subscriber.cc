@@ -130,6 +130,7 @@ class MessageSubscriber {
                       "the broker has lost the session of the bridge, and any messages since the "
                       "last connection. For Mosquitto, set persistence true");
       record_.is_mosquitto = has_asked_version_ = false;
+      note_possible_rollback();  // its last save may be older than the session
     }
     if (!has_session) {
       acknowledged_id_ = 0;
@@ -222,7 +223,6 @@ class MessageSubscriber {
       record_.flagged_filters =
           fetches_retained() ? plan_.filters.keys : std::vector<std::string>();
       store_.mark_digests_complete(record_.client_id);
-      has_packet_id_break_ = false;
       save_session(record_, store_);
       status_.note(fmt::format("subscribed as {}-in", record_.client_id));
     });
@@ -492,7 +492,6 @@ class MessageSubscriber {
     const bool is_first = progress_.packet_id == 0;
     const int previous = is_first ? acknowledged_id_ : progress_.packet_id;
     int gap = previous == 0 ? 0 : (id - previous - 1 + id_count) % id_count;
-    has_packet_id_break_ |= previous == 0 || (is_first && gap != 0);
     if (is_first && gap >= id_count - mosquitto_receive_max) {
       gap = 0;  // acknowledgements were lost, and their messages come again
     }
@@ -521,7 +520,7 @@ class MessageSubscriber {
     if (message.topic == probe_topic) {
       progress_.since_probe = 0;
       record_.is_mosquitto = message.payload.starts_with("mosquitto");
-      if (!message.is_retained && has_packet_id_break_) {
+      if (!message.is_retained) {
         note_possible_rollback();
       }
       if (!message.is_retained && std::ranges::any_of(plan_.filters.all(), is_shared_filter)) {
@@ -540,7 +539,7 @@ class MessageSubscriber {
     }
   }
 
-  // A broker that crashes returns to its last save, with the packet IDs and the retained messages.
+  // A broker that crashes returns to its last save, with the retained messages of that time.
   void note_possible_rollback() {
     store_.mark_broker_rollback(record_.client_id);
     status_.note(
@@ -599,8 +598,6 @@ class MessageSubscriber {
   std::optional<Broker> broker_;
   Progress progress_;
   std::uint16_t acknowledged_id_ = 0;  // the latest one of the session; 0: unknown
-  // Since the last replays, a connection has not begun with the ID behind `acknowledged_id_`.
-  bool has_packet_id_break_ = false;
   std::deque<std::function<void()>> steps_;
   bool continues_steps_ = false;    // at the next connection
   bool has_asked_version_ = false;  // some brokers close the connection for that
