@@ -115,6 +115,7 @@ def scenario_feed_and_databases(lab):
             check_equal([db for db in (0, 1, 3) if not is_refused(connection, "get", OWN, db=db)], open_ones, f"the databases of {user}")
     run_all(hub, "ACL SETUSER reader on >reader ~* +@all -select +select|0", "ACL SETUSER default resetpass >top")
     with native.Connection(hub.doors["client"], login=("reader", "reader")) as connection:
+        check(is_refused(connection, "redis", "", "MOVE", OWN, "5"), "MOVE writes to another database")
         for code in "export", "backup", "conflicts", "verify":
             check(is_refused(connection, code, ""), f"{code} shows other databases")
     for path in "/why?db=5&key=k", "/keys?db=5", "/value?db=5&key=k", "/conflicts":

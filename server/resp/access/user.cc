@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/try.h"
+#include "crdt/types/string.h"
 #include "server/resp/call.h"
 
 namespace starling::resp {
@@ -60,6 +61,22 @@ std::vector<Password> common_passwords(const User& a, const User& b) {
 // selector, and the rules behind it would count for the user.
 bool fits_parentheses(const Selector& selector) {
   return !(selector.describe() + " ").contains(") ");
+}
+
+// COPY names its target database after the word DB, and MOVE as its last argument.
+bool leaves_databases(const User& user, const CommandInfo& info,
+                      std::span<const std::string_view> args) {
+  if (!info.has(flag::other_db)) {
+    return true;
+  }
+  for (std::size_t i = 2; i < args.size(); ++i) {
+    const bool is_database = info.keys.last == 1 || (i > 3 && is_word(args[i - 1], "DB"));
+    const auto db = is_database ? parse_integer(args[i]) : std::nullopt;
+    if (db && !user.may_use_database(static_cast<std::uint8_t>(*db))) {
+      return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
@@ -173,6 +190,10 @@ bool User::allows_everything() const {
 }
 
 Verdict User::check(const CommandInfo& info, std::span<const std::string_view> args) const {
+  if (info.has_any(flag::other_db | flag::flushes_all | flag::reads_all_keys) &&
+      is_limited_to_databases() && leaves_databases(*this, info, args)) {
+    return {Denial::command, 0};
+  }
   AccessRequest request(info, args);
   Verdict closest{Denial::command, 0};
   for (const Selector& selector : selectors) {
@@ -201,6 +222,14 @@ bool User::is_limited_to_databases() const {
   const auto has_rule = [&](const Selector& one) { return one.limits_first_argument(select); };
   return std::ranges::any_of(selectors, has_rule) &&
          check(select, {&select.name, 1}).denial != Denial::none;
+}
+
+void User::keep_database_limit(const User& before) {
+  const CommandInfo& select = *find_command("select");
+  if (before.is_limited_to_databases() && !is_limited_to_databases() &&
+      check(select, {&select.name, 1}).denial != Denial::none) {
+    (void)selectors.front().apply("+select|none");
+  }
 }
 
 bool User::may_use_database(std::uint8_t db) const {
@@ -296,6 +325,8 @@ User User::common_part(const User& a, const User& b) {
       }
     }
   }
+  common.keep_database_limit(a);
+  common.keep_database_limit(b);
   return common;
 }
 

@@ -55,6 +55,9 @@ struct User {
   // True for a user with a rule such as `+select|3`. It may use database 0 and the named ones.
   [[nodiscard]] bool is_limited_to_databases() const;
   [[nodiscard]] bool may_use_database(std::uint8_t db) const;
+  // A user without any rule for SELECT has no such limit. So the last rule becomes `+select|none`
+  // instead of going away.
+  void keep_database_limit(const User& before);
   // For a command that shows keys of all databases.
   [[nodiscard]] bool may_read_all_databases(const CommandInfo& info) const {
     return may_read_any_key(info) && !is_limited_to_databases();

@@ -102,6 +102,9 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
         break;
       }
     }
+    if (known && std::ranges::none_of(rules, [](auto& rule) { return is_word(rule, "RESET"); })) {
+      user.keep_database_limit(*known);
+    }
     if (wanted.must_wait()) {
       must_wait = true;
       return;

@@ -219,7 +219,7 @@ void report_service(Call& call) {
 // Problems and examples may name keys, so only a user who may read all keys gets them.
 void list_services(Call& call) {
   const AuthState& auth = call.session.auth();
-  const bool sees_keys = auth.is_unrestricted() || auth.user()->may_read_any_key(call.info);
+  const bool sees_keys = auth.is_unrestricted() || auth.user()->may_read_all_databases(call.info);
   const std::uint64_t now_us = call.server.backend().now().monotonic_us;
   const auto text = [&](std::string_view field, std::string_view value) {
     call.reply.bulk(field);

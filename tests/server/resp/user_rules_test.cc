@@ -112,6 +112,7 @@ TEST_CASE("the common part of two users has no permission that one of them lacks
 }
 
 TEST_CASE("the common part names a first argument once, in any spelling") {
+  CHECK(common_rules("+select|3", "+select|4") == "off resetchannels -@all +select|none");
   CHECK(common_rules("+@all +select|0", "+select|0") == "off resetchannels -@all +select|0");
   CHECK(common_rules("+get|a", "+get|A") == "off resetchannels -@all +get|a");
 }

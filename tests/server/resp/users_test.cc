@@ -383,10 +383,13 @@ TEST_CASE("a user that is limited to some databases reaches no other by any comm
     Guest ada(server.redis);
     CHECK(ada.sends("AUTH ada pw").hears() == "OK");
     CHECK(ada.sends("SET k v").hears() == "OK");
-    for (const char* line : {"SELECT 5", "COPY k k DB 5", "MOVE k 5", "CRDT.CONFLICTS"}) {
+    for (const char* line :
+         {"SELECT 5", "COPY k k DB 5", "MOVE k 5", "CRDT.CONFLICTS", "FLUSHALL"}) {
       CHECK_MESSAGE(ada.sends(line).hears().starts_with("-NOPERM"), line);
     }
     CHECK(ada.sends("COPY k k DB 3").hears().starts_with("-NOPERM") == (rule != "+select|3"));
+    server.redis.ask("ACL SETUSER ada -select");
+    CHECK(ada.sends("MOVE k 5").hears().starts_with("-NOPERM"));
   }
 }
 
