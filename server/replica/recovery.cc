@@ -204,7 +204,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
   TRY(begin_origin(store, config, found.known.previous, node, group, now));
   const auto joined = TRY(has_joined(store, config, facts, group.applied()));
   found.known.joined = joined || mutant("join_unready");
-  found.known.join_fact = facts.joined.value_or("");
+  found.known.join_fact = facts.joined;
   // The name of the cluster comes last: a start that ends before it counts as the first one again.
   if (!facts.cluster) {
     TRY(store.put_fact(fact_cluster, config.cluster));

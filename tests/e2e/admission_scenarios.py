@@ -78,6 +78,14 @@ def scenario_former_address_of_a_founder(lab):
     check_equal(a.ok("get", "price"), "10", "the price at a")
 
 
+def scenario_empty_node_with_the_same_address(lab):
+    """a new node that announces the address of the only member does not stop that member"""
+    a = lab.node("a")
+    a.ok("set", "price", "10")
+    lab.node("b", "--advertise", a.doors["peer"], join=[a])
+    check_equal(a.ok("get", "price"), "10", "the price at a")
+
+
 def scenario_wiped_pair_with_host_names(lab):
     """two wiped nodes notice an old member also if --join spells its address in another way"""
     a, b, c = nodes = with_one_list(lab, "abc", host="localhost")

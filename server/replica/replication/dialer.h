@@ -49,7 +49,7 @@ class Dialer {
   void note_own_address(const std::string& address);
   void note_reached_member(const std::string& address, std::uint64_t node);
   [[nodiscard]] bool has_led_to_member(const std::string& address) const {
-    return led_to_members_.contains(address);
+    return led_to_members_.contains(address) || own_addresses_.contains(address);
   }
   // True if an attempt to connect to the member has failed at that time or later.
   [[nodiscard]] bool has_failed_to_reach(const wire::Member& member, std::uint64_t since_us) const;

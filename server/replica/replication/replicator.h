@@ -41,8 +41,8 @@ class Replicator {
     SealPromises promises;
     std::string fence;  // see Connections::refused_for_good
     NodeIds predecessors;
-    bool joined = false;      // see JoinState::has_joined
-    std::string join_fact{};  // the value of `fact_joined`
+    bool joined = false;                     // see JoinState::has_joined
+    std::optional<std::string> join_fact{};  // the value of `fact_joined`
   };
   Replicator(Group& group, const Config& config, std::uint64_t node, Known known);
 

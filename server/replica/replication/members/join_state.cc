@@ -18,7 +18,7 @@ std::uint64_t hash_of_address(const std::string& address) { return roll_hash(0, 
 JoinState::JoinState(const Group& group, const Config& config, const OwnStatus& own,
                      const LinkTable& links, PeerOutbox& outbox, const Members& members,
                      const Membership& membership, const Dialer& dialer, bool joined,
-                     std::string_view fact)
+                     const std::optional<std::string>& fact)
     : group_(group),
       config_(config),
       own_(own),
@@ -27,8 +27,12 @@ JoinState::JoinState(const Group& group, const Config& config, const OwnStatus& 
       members_(members),
       membership_(membership),
       dialer_(dialer),
-      joined_(joined) {
-  ByteReader in(fact);
+      joined_(joined),
+      has_restarted_(fact && fact->empty()) {
+  for (const wire::Member& member : members.all()) {
+    companions_.insert(member.node);
+  }
+  ByteReader in(fact ? std::string_view(*fact) : std::string_view());
   reached_goal_ = read_version_vector(in);
   for (auto hash = in.be<std::uint64_t>(); in.ok(); hash = in.be<std::uint64_t>()) {
     const auto is_listed = [&](const std::string& one) { return hash_of_address(one) == hash; };
@@ -46,16 +50,29 @@ bool JoinState::is_used(const std::string& address) const {
 // with it entries that nobody else has. So it is as good to have all that a ready member has now.
 void JoinState::consider_goal(const Link& link) {
   const VersionVector& applied = group_.applied();
+  if (applied.empty() && link.applied.empty()) {
+    companions_.insert(link.node);
+  } else if (applied.empty() && joined_ && (!link.ready || !companions_.contains(link.node)) &&
+             !mutant("empty_node_serves")) {
+    restart(link);
+  }
   if (!joined_ && link.ready && !link.applied.empty() &&
       (!goal_ || (!goal_->leq(applied) && link.applied.leq(applied)))) {
     goal_ = link.applied;
   }
 }
 
-void JoinState::restart() {
+// Empty nodes may have begun a cluster because they have lost their disks. Such a node meets the
+// data of the old cluster at a node that it did not know, or at a companion that is copying it.
+void JoinState::restart(const Link& link) {
   joined_ = false;
+  has_restarted_ = true;
   unsaved_fact_ = "";
   goal_.reset();
+  outbox_.report(Severity::warning,
+                 "this node serves no clients until it has the data: it is "
+                 "empty, and has met the cluster of " +
+                     link.name);
 }
 
 // A later start serves at once only if V still covers the goal, because a power cut may have
@@ -77,23 +94,12 @@ std::optional<std::string> JoinState::update(Now now) {
   if (joined_ && (checked_members_ != members_.hash() || now.monotonic_us >= next_check_us_)) {
     checked_members_ = members_.hash();
     next_check_us_ = now.monotonic_us + second_us;
-    follow_members();
+    note_used_addresses();
   }
   return std::exchange(unsaved_fact_, std::nullopt);
 }
 
-// Of two wiped nodes that have begun a cluster, one may hear of the old cluster only from the
-// other. It then learns of the member that it has replaced.
-void JoinState::follow_members() {
-  if (reached_goal_.empty() && others_at_own_address() > others_at_start_ &&
-      !mutant("second_wiped_node_serves")) {
-    others_at_start_ = others_at_own_address();
-    restart();
-    outbox_.report(Severity::warning,
-                   "this node serves no clients until it has the data: it was started with an "
-                   "empty directory, and has the address of an older member");
-    return;
-  }
+void JoinState::note_used_addresses() {
   for (const std::string& address : config_.join) {
     if (!is_used(address) &&
         (dialer_.has_led_to_member(address) ||
@@ -102,13 +108,6 @@ void JoinState::follow_members() {
       save();
     }
   }
-}
-
-std::size_t JoinState::others_at_own_address() const {
-  return static_cast<std::size_t>(std::ranges::count_if(members_.all(), [&](const auto& member) {
-    return member.node != own_.node && member.state == wire::MemberState::active &&
-           !member.peer_address.empty() && member.peer_address == config_.peer_address;
-  }));
 }
 
 void JoinState::save() {
@@ -128,7 +127,7 @@ bool JoinState::knows_no_data() const {
 // --join, and at the members that they have heard of.
 bool JoinState::begins_cluster(Now now) const {
   const std::vector<const Link*> peers = links_.greeted();
-  if (goal_ || peers.empty() ||
+  if (goal_ || has_restarted_ || peers.empty() ||
       !std::ranges::all_of(peers, &VersionVector::empty, &Link::applied)) {
     return false;
   }

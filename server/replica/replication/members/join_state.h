@@ -3,8 +3,8 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "server/replica/base/config.h"
@@ -23,14 +23,12 @@ namespace starling::replica {
 // Runs on: main thread.
 class JoinState {
  public:
-  // `fact`: the stored value of `fact_joined`.
+  // `fact`: the stored value of `fact_joined`, which is empty after `restart`.
   JoinState(const Group& group, const Config& config, const OwnStatus& own, const LinkTable& links,
             PeerOutbox& outbox, const Members& members, const Membership& membership,
-            const Dialer& dialer, bool joined, std::string_view fact);
+            const Dialer& dialer, bool joined, const std::optional<std::string>& fact);
 
   void consider_goal(const Link& link);
-  // The node has turned out to replace a member, and must wait for the data of its cluster.
-  void restart();
   // Call it once in each tick. Returns the value of `fact_joined` if that has changed.
   [[nodiscard]] std::optional<std::string> update(Now now);
   [[nodiscard]] bool knows_no_data() const;
@@ -44,8 +42,8 @@ class JoinState {
 
  private:
   [[nodiscard]] bool begins_cluster(Now now) const;
-  [[nodiscard]] std::size_t others_at_own_address() const;
-  void follow_members();
+  void restart(const Link& link);
+  void note_used_addresses();
   void save();
 
   const Group& group_;
@@ -58,9 +56,10 @@ class JoinState {
   const Dialer& dialer_;
 
   bool joined_;
-  VersionVector reached_goal_;       // empty if the node has begun its cluster
-  std::vector<std::uint64_t> used_;  // hashes of addresses of --join
-  std::size_t others_at_start_ = others_at_own_address();
+  bool has_restarted_;  // so it knows that its cluster has data
+  VersionVector reached_goal_;
+  std::vector<std::uint64_t> used_;     // hashes of addresses of --join
+  std::set<std::uint64_t> companions_;  // members at the start, and nodes that it has seen empty
   std::uint64_t next_check_us_ = 0;
   std::uint64_t checked_members_ = 0;  // Members::hash
   std::optional<VersionVector> goal_;
