@@ -50,9 +50,6 @@ void KeyEvictor::run_with_bound(Now now) {
   may_delay_ = false;
   if (size_.is_on() && !readiness_.cannot_serve()) {
     size_.advance(group_.deadline_clocks().now_ms(now));
-    if (const auto undone = undo_wrong_evictions(now); !undone) {
-      pause_after(undone.error(), now);
-    }
     if (const auto measured = survey_.measure_new_keys(bound_.policy); !measured) {
       pause_after(measured.error(), now);
     }
@@ -317,14 +314,14 @@ StoreResult<void> KeyEvictor::evict_victims(Now now) {
 
 // Removes the deadlines of evictions that have hit a key without a TTL (R12.2). The members get
 // this entry before the report that allows them to delete the key.
-StoreResult<void> KeyEvictor::undo_wrong_evictions(Now now) {
+void KeyEvictor::remove_wrong_deadlines(Now now) {
   constexpr std::size_t keys_per_entry = 100;
   std::vector<ObjectKey>& keys = group_.evictions().wrongly_evicted();
   const auto is_locked = [&](const ObjectKey& key) {
     return !group_.locks().allows(key.db, key.key, KeyLocks::Use::write);
   };
   std::size_t free_keys = std::ranges::partition(keys, is_locked).size();
-  while (free_keys > 0 && now.monotonic_us >= retry_us_) {
+  while (free_keys > 0 && !readiness_.cannot_serve() && !group_.admission().is_paused()) {
     const std::size_t count = std::min(free_keys, keys_per_entry);
     const auto undo = [&](Transaction& transaction) {
       for (const ObjectKey& key : std::span(keys).last(count)) {
@@ -335,12 +332,11 @@ StoreResult<void> KeyEvictor::undo_wrong_evictions(Now now) {
     };
     const auto ran = group_.run(undo, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
     if (!ran) {
-      return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
+      pending_.report(Severity::error, "evictions could not be undone: " + ran.error().message);
     }
     keys.resize(keys.size() - count);
     free_keys -= count;
   }
-  return {};
 }
 
 // Beyond the limit the members together may add half as much as is evicted. So writes go on while a

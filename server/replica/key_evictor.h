@@ -41,6 +41,13 @@ class KeyEvictor {
     }
   }
 
+  // Call this after entries of peers were applied, and before a client's write can meet their keys.
+  void undo_wrong_evictions(Now now) {
+    if (!group_.evictions().wrongly_evicted().empty()) [[unlikely]] {
+      remove_wrong_deadlines(now);
+    }
+  }
+
   // True if the data exceeds the bound and no key can be evicted: writes that add are refused.
   [[nodiscard]] bool is_full() const {
     return size_.is_on() && exceeds_bound() && !has_evictable_keys();
@@ -49,7 +56,7 @@ class KeyEvictor {
   [[nodiscard]] bool delays_writes() const {
     return may_delay_ && exceeds_limit() && size_.added_here() >= allowed_bytes_ && !is_full();
   }
-  // True if the keys that wait for their delete outnumber the live ones (R12.2).
+  // True if the evicted keys that wait for their delete outnumber the live ones (R12.2).
   [[nodiscard]] bool has_too_many_hidden_keys() const {
     constexpr std::int64_t few_keys = 1000;
     return bound_.policy != EvictionPolicy::noeviction &&
@@ -87,7 +94,7 @@ class KeyEvictor {
   [[nodiscard]] std::uint64_t rank_of(const MeasuredKey& key);
   [[nodiscard]] bool is_still_evictable(Transaction& transaction, const ObjectKey& key);
   [[nodiscard]] StoreResult<void> evict_victims(Now now);
-  [[nodiscard]] StoreResult<void> undo_wrong_evictions(Now now);
+  void remove_wrong_deadlines(Now now);
   void allow_writes();
 
   const Config& config_;

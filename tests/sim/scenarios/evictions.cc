@@ -210,22 +210,22 @@ void refill_meets_eviction(Stage& stage) {
   stage.expect_value(0, cached_key(0), "lasting");
 }
 
-// All keys expire at the isolated n1, so its hidden keys outnumber its live ones.
+// The isolated n1 evicts so much that evicted keys no longer wait for n0.
 void cache_is_renewed_beyond_a_cut(Stage& stage) {
-  constexpr int keys = 1100;
-  start_cache(stage, 2, room_for(10 * keys, EvictionPolicy::volatile_lru));
-  for (int i = 0; i < keys; ++i) {
-    (void)stage.redis(0, "SET " + cached_key(i) + " " + cached_value() + " EX 60");
-  }
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
+  start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  (void)stage.redis(0, "SET session ann EX 5");
   stage.settle();
   stage.isolate(1);
-  for (int i = 0; i < keys; ++i) {
-    (void)stage.redis(0, "PERSIST " + cached_key(i));
+  (void)stage.redis(0, "PERSIST session");
+  stage.run(10 * second);
+  for (int i = 0; i < 2000; ++i) {
+    (void)stage.redis(1, "SET " + cached_key(i) + " " + cached_value() + " EX 1000");
   }
-  stage.run(100 * second);
+  stage.run(20 * second);
   stage.heal();
   stage.settle();
-  stage.expect_value(0, cached_key(0), cached_value());
+  stage.expect_value(0, "session", "ann");
 }
 
 void append_meets_eviction(Stage& stage) {
@@ -311,7 +311,7 @@ constexpr std::array of_evictions{
              "under a volatile policy, a key that is deleted and set again survives its eviction",
              refill_meets_eviction},
     Scenario{"cache_is_renewed_beyond_a_cut",
-             "many expired keys do not end the wait for a member that may have renewed them",
+             "many evicted keys do not end the wait for a member that may have renewed a key",
              cache_is_renewed_beyond_a_cut},
     Scenario{"append_meets_eviction", "a late write that keeps the TTL is evicted with its key",
              append_meets_eviction},

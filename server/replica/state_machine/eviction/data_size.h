@@ -51,7 +51,7 @@ class DataSize {
     std::int64_t keys = 0;
     std::int64_t cells = 0;
     std::int64_t evictable_keys = 0;
-    std::int64_t hidden_keys = 0;  // expired or evicted, and not deleted yet; not among `keys`
+    std::int64_t hidden_keys = 0;  // evicted, and not deleted yet; not among `keys`
   };
   struct Figures {
     Tally measured;  // less the bytes that are known to be gone since

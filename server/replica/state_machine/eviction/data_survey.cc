@@ -199,6 +199,7 @@ MemTable::Walk DataSurvey::see(Reading& reading, const CellName& name, const Cel
     const auto at = deadline_of(std::get<DottedCell>(value), group_.memtable().offsets());
     if (name.kind() == CellKind::deadline) {
       reading.key.deadline = at;
+      reading.is_evicted = group_.evictions().marks().cover(std::get<DottedCell>(value));
     } else if (at && reading.field_deadlines.size() < max_field_deadlines) {
       reading.field_deadlines.emplace(hash_key(name.subkey()), *at);
     }
@@ -249,7 +250,7 @@ void DataSurvey::count(Reading&& reading) {
   MeasuredKey& key = reading.key;
   DataSize::Tally& found = visit_->found;
   if (!complete(key)) {
-    found.hidden_keys += key.deadline || !reading.field_deadlines.empty() ? 1 : 0;
+    found.hidden_keys += reading.is_evicted ? 1 : 0;
     return;
   }
   size_.found(key);

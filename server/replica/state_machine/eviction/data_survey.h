@@ -42,6 +42,7 @@ class DataSurvey {
     MeasuredKey key;
     std::optional<CellName> rest{};  // of a large object: the first cell that is not counted yet
     std::unordered_map<std::uint32_t, std::int64_t> field_deadlines{};  // by the hash of the field
+    bool is_evicted = false;
   };
   struct Visit {
     std::size_t segment = 0;

@@ -146,6 +146,12 @@ void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint6
   if (op.key.cell.kind() == CellKind::field_deadline) {
     return;
   }
+  // A client of another member has deleted the key or its TTL, perhaps beside an eviction.
+  const auto* const kill = std::get_if<Kill>(&op.change);
+  if (assign == nullptr && (kill == nullptr || !kill->expired) && is_volatile(policy_) &&
+      !marks_.empty() && state_.is_concurrent(entry) && !mutant("refilled_key_evicted")) {
+    wrongly_evicted_.push_back(op.key.object);
+  }
   if (deadline != never_expires && volatile_keys_.is_on() &&
       is_evictable(policy_, op.key.object, deadline)) {
     volatile_keys_.put({key_hash, deadline});

@@ -43,8 +43,8 @@ class EvictionTracker {
   // True if the key is stored, and no eviction hides it.
   [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
 
-  // The keys that another member has evicted under a volatile policy, although they had no TTL at
-  // this node: a client had replaced them meanwhile. KeyEvictor takes them out.
+  // The keys whose eviction under a volatile policy may be concurrent with the removal of their
+  // TTL, as by a delete and a new write. KeyEvictor takes them out.
   [[nodiscard]] std::vector<ObjectKey>& wrongly_evicted() { return wrongly_evicted_; }
 
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
