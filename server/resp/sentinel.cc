@@ -81,7 +81,8 @@ void Sentinel::sweep() {
 // clients keep their connections, because no Sentinel names a master while no majority runs.
 void Sentinel::dismiss_after_no_quorum(Session& session) {
   Backend& backend = server_.backend();
-  if (session.proxy() == nullptr && server_.shard().served() == nullptr &&
+  const bool ends_pipeline = session.input().upcoming().empty();
+  if (ends_pipeline && session.proxy() == nullptr && server_.shard().served() == nullptr &&
       backend.replica().standing(backend.now()).has_sentinel_clients) {
     session.dismiss_later();
   }

@@ -162,7 +162,7 @@ void Batches::answer(const Caller& caller, strong::Answer answer) {
   if (caller.may_write && held.answer->outcome == Outcome::done && !mutant("no_receipts")) {
     strong::Receipt& receipt = open_->mark.receipts.emplace_back(caller.process, caller.number);
     // Only this node would have the element of a try, so its answer is recorded at any size.
-    if (caller.is_try && !mutant("large_job_not_in_receipt")
+    if (caller.is_try && !caller.leaves_copy && !mutant("large_job_not_in_receipt")
             ? open_->transaction.bytes() + open_->mark_bytes + bytes <= max_batch_bytes
             : bytes <= max_receipt_bytes && open_->mark_bytes < full_batch_bytes) {
       // A job must also reach a caller that can no longer apply entries.

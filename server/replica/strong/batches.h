@@ -29,6 +29,7 @@ struct Caller {
   std::uint64_t number = 0;
   bool may_write = false;
   bool is_try = false;
+  bool leaves_copy = false;  // the elements that the try takes stay pending in a consumer group
 };
 
 // The first request after a tick opens a batch, and the end of the next tick proposes it. No other

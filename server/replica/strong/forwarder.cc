@@ -185,8 +185,7 @@ void Forwarder::receive(ConnectionId from, strong::CallAnswer answer, Now now) {
 
 // A slow batch may still be committed, and then only its receipt has the element of a try.
 bool Forwarder::awaits_receipt(const Forwarded& forwarded) {
-  return forwarded.may_take_element() && !forwarded.is_abandoned && !forwarded.may_have_run &&
-         !mutant("slow_try_given_up");
+  return forwarded.may_take_element() && !forwarded.may_have_run && !mutant("slow_try_given_up");
 }
 
 void Forwarder::take_receipts() {
@@ -228,14 +227,17 @@ void Forwarder::check_sent(Now now) {
     }
     forwarded.orphaned_us = forwarded.orphaned_us.value_or(now.monotonic_us);
     const strong::Leadership& asked = forwarded.call.leadership;
+    // If the same leader is heard on a new connection, the try has probably not reached it.
+    if (awaits_receipt(forwarded) && !(leader_ && asked == latest_) &&
+        now.monotonic_us < forwarded.since_us + max_answer_us - strong_timeout_us) {
+      forwarded.orphaned_us = now.monotonic_us;
+    }
     const bool has_not_run =
         asked < applied && !forwarded.may_have_run &&
         (asked.instance.origin == applied.instance.origin || mutant("any_mark_proves_not_run"));
     if (has_not_run || (leader_ && (!forwarded.call.may_write || mutant("unknown_runs_again")))) {
       send_again(take_sent(sent));
-    } else if (now.monotonic_us >=
-               *forwarded.orphaned_us +
-                   (awaits_receipt(forwarded) ? max_answer_us : strong_timeout_us)) {
+    } else if (now.monotonic_us >= *forwarded.orphaned_us + strong_timeout_us) {
       give_up(take_sent(sent), true);
     } else {
       constexpr std::uint64_t soon_us = 10'000;

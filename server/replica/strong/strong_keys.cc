@@ -265,8 +265,7 @@ bool StrongKeys::may_disconnect(Now now) {
                        (passed_us < min_us || !batches_.is_idle() || forwarder_.awaits_answers() ||
                         (leads() && settings->voters.size() > 1 && !mutant("leader_just_stops")));
   pending_.wake_at(now.monotonic_us + min_us);
-  return (!is_busy || passed_us >= second_us) &&
-         (!forwarder_.awaits_element() || passed_us >= strong_timeout_us);
+  return (!is_busy || passed_us >= second_us) && !forwarder_.awaits_element();
 }
 
 // ---------------------------------------------------------------- status

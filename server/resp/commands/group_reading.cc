@@ -10,6 +10,7 @@
 #include "server/resp/server.h"
 #include "server/resp/session/session.h"
 #include "server/resp/session/take_or_wait.h"
+#include "server/resp/strong/proxy.h"
 #include "server/resp/values/named_group.h"
 #include "server/resp/values/stream_ids.h"
 #include "server/resp/values/stream_reading.h"
@@ -195,6 +196,9 @@ void xreadgroup(Call& call) {
   if (call.reads_copy) {
     try_or_wait(call, *options);
     return;
+  }
+  if (Proxy* const proxy = call.session.proxy(); proxy != nullptr && options->keeps) {
+    proxy->note_pending_entries();
   }
   const std::string group_name(call[options->group]);
   const bool waits = options->timeout_ms && call.may_wait;

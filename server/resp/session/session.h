@@ -117,10 +117,11 @@ class Session {
   [[nodiscard]] bool are_replies_lost() const { return are_replies_lost_; }
   // No further request runs. The listener closes the connection after the last byte of output.
   void close();
-  void kill();     // the same, but after the reply to a try that is on its way
-  void dismiss();  // the same, but after the replies of all requests that have begun
-  void dismiss_later() { is_dismissed_ = true; }  // like `dismiss`, from within a request
-  void client_gone();                             // also aborts a long command that only reads
+  void kill();         // the same, but after the reply to a try that is on its way
+  void dismiss();      // the same, but after the replies of all requests that have begun
+  void client_gone();  // also aborts a long command that only reads
+  // Like `dismiss`, from within a request.
+  void dismiss_later() { is_dismissed_ = true; }
   [[nodiscard]] bool closing() const { return is_closing_; }
   [[nodiscard]] ProtocolError protocol_error() const { return protocol_error_; }
 

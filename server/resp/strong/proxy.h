@@ -42,6 +42,11 @@ class Proxy {
   void set_duration(std::uint64_t took_us) { took_us_ = took_us; }
   void note_reads(const Call& call);  // of a command in a script
   void set_read_after(std::vector<StreamId> ids) { read_after_ = std::move(ids); }  // of XREAD
+  void note_pending_entries() {  // of XREADGROUP without NOACK
+    if (caller_) {
+      caller_->leaves_copy = true;
+    }
+  }
   void hand_back() { is_handed_back_ = true; }  // the caller begins the command again
   [[nodiscard]] bool runs_try() const { return options_.is_try; }
   // Logs the audit records of the request, and passes them on to the node of the client.
