@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/log_pages.h"
@@ -89,10 +90,12 @@ std::string absent_holder(const VersionVector& cut, const VersionVector& applied
 }
 
 wire::Result prepare_restore(Replicator& replicator, const VersionVector& applied,
-                             const wire::Command& command, Now now) {
-  ByteReader in(command.args.size() == 2 ? std::string_view(command.args[0]) : std::string_view());
+                             const wire::Command& command, bool has_lost_shard, Now now) {
+  const bool reports_repeat = command.args.size() == 3;
+  const bool has_args = command.args.size() == 2 || reports_repeat;
+  ByteReader in(has_args ? std::string_view(command.args[0]) : std::string_view());
   const VersionVector cut = read_version_vector(in);
-  if (command.args.size() != 2 || !in.complete()) {
+  if (!has_args || !in.complete()) {
     return wire::Error{wire::ErrorCode::bad_request,
                        "the arguments must be the version vector of a backup and its predecessors"};
   }
@@ -112,6 +115,13 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
                            "and lists would be doubled. Start it, or run `kvctl forget " +
                            name + "` if it is gone for good; --force restores anyway"};
   }
+  const auto is_predecessor = [&](std::uint64_t node) {
+    return std::ranges::binary_search(replicator.membership().predecessors(), node);
+  };
+  if (reports_repeat && has_lost_shard && !nodes.empty() &&
+      std::ranges::all_of(nodes, is_predecessor)) {
+    return std::int64_t{2};
+  }
   if ((command.number & wire::restore_dry_run) == 0 &&
       !replicator.membership().add_predecessors(nodes)) {
     return wire::Error{
@@ -120,6 +130,31 @@ wire::Result prepare_restore(Replicator& replicator, const VersionVector& applie
         "and copy the keys from there with `kvctl export` and `kvctl import`"};
   }
   return std::int64_t{nodes.empty() ? 0 : 1};
+}
+
+bool begins_backup(const wire::Command& command) {
+  return command.code == CommandCode::backup &&
+         (command.key.empty() || command.key == FileBackups::key) &&
+         (command.args.empty() || command.args.front().empty());
+}
+
+// Writes an op that changes nothing under this node's origin, so that a rollback to before a backup
+// shows in the version vector. Writes of strong keys do not show it: their origin outlives a
+// restart, and reuses the lost op numbers.
+void write_backup_marker(Group& group, const Replicator& replicator, Now now) {
+  const strong::Settings* const settings = group.strong().settings();
+  if (settings == nullptr || group.full() || !group.has_room_to_grow(0) ||
+      !group.locks().allows(internal_db, scripts_key, KeyLocks::Use::write)) {
+    return;
+  }
+  // Members that miss the marker would take it for a lost write. Only a sole voter accepts that,
+  // because no other voter has its log.
+  const bool is_sole_voter = settings->voters == std::vector{group.self().node};
+  if (is_sole_voter || std::ranges::all_of(replicator.views(now), &PeerView::connected)) {
+    const CellKey unused{{internal_db, scripts_key}, {CellKind::string_register, {}}};
+    (void)group.run([&](Transaction& transaction) { transaction.remove(unused); },
+                    group.stamp_ms(now), group.deadline_clocks().now_ms(now));
+  }
 }
 
 MemberCoverage coverage_of(const Group& group, const SealedOrigins& ends) {
@@ -150,6 +185,9 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   const wire::Command& command = commands.front();
   const CommandCode code = command.code;
   const bool is_refused = !replicator_.connections().refused_for_good().empty();
+  if (begins_backup(command) && !readiness_.cannot_serve()) {
+    write_backup_marker(*group_, replicator_, now);
+  }
   if (commands.size() > 1) {
     pending_.refuse(request,
                     {wire::ErrorCode::bad_request,
@@ -214,7 +252,8 @@ wire::Result Replica::Impl::answer_at_once(const wire::Command& command, Now now
     case CommandCode::forget:
       return forget_members(replicator_, command, now);
     case CommandCode::begin_restore:
-      return prepare_restore(replicator_, group_->applied(), command, now);
+      return prepare_restore(replicator_, group_->applied(), command, shards_.has_forgotten_shard(),
+                             now);
     case CommandCode::salvage:
       return salvage_page(salvage_, command);
     case CommandCode::taken:

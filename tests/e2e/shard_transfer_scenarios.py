@@ -153,6 +153,38 @@ def scenario_restore_of_a_lost_shard(lab):
     check_equal(last_json(new.ok("restore", backups / "s2", "--force", "-o", "json"))["users"], ["app", "former"], "users with --force")
 
 
+def scenario_restore_of_a_second_lost_shard(lab):
+    """a shard that was restored earlier is left out; a library that another shard has replaced under a new name stays away"""
+    (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"
+
+    def rebuild(lost, kept, shard, slots):
+        lost.kill()
+        eventually(lambda: kept.kvctl("shard", "forget", shard, "--force").returncode == 0, f"{shard} is forgotten")
+        new = lab.node(f"new-{shard}", "--shard", shard, "--slots", slots, "--meet", kept.doors["peer"])
+        for node in kept, new:
+            eventually(lambda: node.kvctl("shard", "status").stdout.count("  ready") == 2, f"{node.name} reaches both shards")
+        return new, new.kvctl("restore", backups).stderr
+
+    ask(first, "SET", "b", 1)
+    ask(second, "RPUSH", "a", "job")
+    first.ok("--all-shards", "redis", "FUNCTION", "LOAD", LIBRARY)
+    ask(second, "FUNCTION", "LOAD", LIBRARY.replace("answer", "local"))
+    first.ok("backup", backups)
+    first.ok("--all-shards", "redis", "FUNCTION", "DELETE", "answers")
+    first.ok("--all-shards", "redis", "FUNCTION", "LOAD", LIBRARY.replace("answers", "successor"))
+    second, notes = rebuild(second, first, "s2", "8192-16383")
+    check_contains(notes, "the library answers was not restored", "a replaced library")
+    check_contains(notes, "shard s1 lacks the library locals", "a library of one shard")
+    check_equal([ask(second, "FCALL", "local", 0), ask(second, "LPOP", "a")], [42, b"job"], "the restored shard")
+    ask(first, "DEL", "b")
+    first.ok("restore", backups, "--keys", "b")
+    check_equal(ask(first, "GET", "b"), b"1", "a key of the shard that was not lost")
+    first, notes = rebuild(first, second, "s1", "0-8191")
+    check_contains(notes, "shard s2 was restored before, and is left out", "the second loss")
+    check_equal([ask(first, "GET", "b"), ask(second, "EXISTS", "a")], [b"1", 0], "the keys of both shards")
+    check_contains(first.kvctl("restore", backups, "--dry-run").stderr, "warning: shard s2 was restored before", "a repeat")
+
+
 def scenario_restore_beside_users_and_strong_keys(lab):
     """one shard with keys keeps the default user of all; --replace takes strong and ordinary keys together; --keep spares other clusters"""
     (first, second), backups = ShardedCluster(lab, 2).nodes, lab.path / "backups"

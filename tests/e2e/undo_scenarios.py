@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -363,6 +364,34 @@ def scenario_sealed_lost_writes(lab):
     check_equal(sorted(backups.iterdir())[:-1], [richer], "the older backups after --keep 1")
 
 
+def scenario_lost_writes_of_strong_keys(lab):
+    """strong writes that reuse the op numbers of lost ones do not hide the loss from --keep and from an undo"""
+    a, backups = lab.node("a", *RETENTION), lab.path / "backups"
+    a.ok("strong", "add", "--prefix", "order:", "--voters", "a", "--wait")
+    ask(a, "SET", "order:old", 1)
+    back_up(a)
+    sound = max(backups.iterdir())
+    a.process.send_signal(signal.SIGSTOP)  # a restart would write a seal, whose loss shows the rollback
+    os.waitid(os.P_PID, a.process.pid, os.WSTOPPED | os.WNOWAIT)
+    shutil.copytree(a.data, lab.path / "snapshot")
+    a.process.send_signal(signal.SIGCONT)
+    ask(a, "SET", "order:lost", 1)
+    a.ok("backup", backups, "--files", "--full")
+    richer = max(backups.iterdir())
+    a.stop()
+    shutil.rmtree(a.data)
+    (lab.path / "snapshot").rename(a.data)
+    a.start()
+    eventually(lambda: a.kvctl("redis", "SET", "order:new", "1").returncode == 0, "a leader")
+    for number in range(20):
+        ask(a, "SET", f"order:{number}", 1)
+    ask(a, "DEL", "order:old")
+    cut = "--before", log_of(a, "--keys", "order:old")[-1]["id"]
+    check_contains(a.kvctl(*undo_words(lab, *cut, name="undo")).stderr, f"replayed the log onto {sound}", "the undo")
+    a.ok("backup", backups, "--keep", "1")
+    check(richer.exists(), "--keep has deleted the backup with the lost write")
+
+
 def scenario_many_restarts(lab):
     """the writes of more sealed origins than a node remembers are found in its log"""
     a = lab.node("a", *RETENTION)
@@ -402,6 +431,7 @@ def scenario_shards(lab):
     undo(two, *before_flush(two), "--this-shard")
     check_equal([key for key in keys if cluster.ask("GET", key)], [key for key in keys if two in cluster.owner(key).nodes], "one shard")
     check_contains(one.ok(*undo_words(lab, "--until", until, name="undo")), ".manifest: 2 shards", "all shards")
+    check_contains(one.fails(2, *undo_words(lab, "--until", until, name="undo")), "name a new directory", "a second result")
     restored(one, lab.path / "undo")
     check_equal([cluster.ask("GET", key) for key in keys], [b"1"] * len(keys), "all keys")
     cluster.start_node("s3a", join=[one])

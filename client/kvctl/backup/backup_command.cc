@@ -88,6 +88,14 @@ std::expected<std::optional<PointInTime>, cli::Failure> read_point(const cli::In
     return std::unexpected(backup_usage(
         "the result would pass for one of the backups of --from; write it to another directory"));
   }
+  // A restore of a directory takes the latest cut, not the latest result.
+  if (const std::string& target = call.args.front();
+      names_directory(target) &&
+      !(backups_in(target).empty() && backups_of_shards(target).empty())) {
+    return std::unexpected(backup_usage(fmt::format(
+        "{} has backups, which a restore could take instead of the result; name a new directory",
+        target)));
+  }
   return PointInTime{call.option("--from"), cut, cli::find_kvd(call),
                      static_cast<std::uint64_t>(*mib) << 20};
 }

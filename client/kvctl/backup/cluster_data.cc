@@ -60,6 +60,28 @@ ObjectRecord single_field(const ObjectRecord& record, std::size_t at) {
           .items = {record.items[at], record.items[at + 1], record.items[at + 2]}};
 }
 
+// Only Lua knows the functions of a library, so the node has to compile it. FUNCTION RESTORE
+// compiles all libraries before it keeps one, and the second one here is none. Returns the error of
+// the first one, or nothing.
+std::string try_library(cli::Session& session, std::optional<migration::RedisConnection>& redis,
+                        std::string_view code) {
+  if (!redis) {
+    auto opened = cli::open_node_redis(session);
+    if (!opened) {
+      return opened.error().what;
+    }
+    redis.emplace(std::move(*opened));
+  }
+  const auto reply = redis->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
+  return reply || reply.error().message.contains("Missing library metadata")
+             ? ""
+             : reply.error().message;
+}
+
+bool is_function_clash(std::string_view error) {
+  return error.contains("Function ") && error.ends_with(" already exists");
+}
+
 }  // namespace
 
 Result<ClusterChanges> ClusterData::compare(const std::vector<std::string>& records) {
@@ -134,13 +156,22 @@ Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& n
 // anyway, because it would otherwise have no password at all.
 Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const std::string& name) {
   const bool is_user = record.key == users_key;
-  std::string shard;
-  for (std::size_t i = 0; i < record.items.size() && shard.empty(); i += items_per_field) {
+  ShardDifference found;
+  for (std::size_t i = 0; i < record.items.size() && found.state != FieldState::changed;
+       i += items_per_field) {
     if (record.items[i] == name && record.items[i + 1] != "removed") {
-      shard = TRY(find_change_(single_field(record, i)));
+      found = TRY(find_change_(single_field(record, i)));
     }
   }
-  if (shard.empty()) {
+  const std::string& shard = found.shard;
+  // A deleted library leaves no marker, so that shard may also never have had it.
+  if (found.state == FieldState::missing && !is_user) {
+    changes_.warnings.push_back(
+        fmt::format("shard {} lacks the library {}. If it was deleted on purpose, run `kvctl "
+                    "--all-shards redis FUNCTION DELETE` after the restore",
+                    shard, name));
+  }
+  if (found.state != FieldState::changed) {
     return true;
   }
   if (is_user && name == "default") {
@@ -160,13 +191,12 @@ Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const 
 }
 
 bool ClusterData::admit_library(const std::string& name, std::string_view code) {
-  const std::string error = try_library(code);
-  if (const auto at = error.find("Function ");
-      at != error.npos && error.ends_with(" already exists")) {
+  const std::string error = try_library(session_, node_redis_, code);
+  if (is_function_clash(error)) {
     changes_.warnings.push_back(
         fmt::format("the library {} was not restored: {} in another library. Remove that one with "
                     "FUNCTION DELETE, and restore again",
-                    name, error.substr(at)));
+                    name, error.substr(error.find("Function "))));
     return false;
   }
   if (!error.empty()) {
@@ -176,24 +206,6 @@ bool ClusterData::admit_library(const std::string& name, std::string_view code) 
   }
   changes_.libraries.insert(name);
   return true;
-}
-
-// Only Lua knows the functions of a library, so the node has to compile it. FUNCTION RESTORE
-// compiles all libraries before it keeps one, and the second one here is none. Returns the error of
-// the first one, or nothing.
-std::string ClusterData::try_library(std::string_view code) {
-  if (!node_redis_) {
-    auto opened = cli::open_node_redis(session_);
-    if (!opened) {
-      return opened.error().what;
-    }
-    node_redis_.emplace(std::move(*opened));
-  }
-  const auto reply =
-      node_redis_->call({"FUNCTION", "RESTORE", rdb::write_libraries({code, "none"})});
-  return reply || reply.error().message.contains("Missing library metadata")
-             ? ""
-             : reply.error().message;
 }
 
 Result<bool> ClusterData::admit_user(const std::string& name,
@@ -215,12 +227,23 @@ Result<bool> ClusterData::admit_user(const std::string& name,
   return true;
 }
 
-Result<bool> has_other_text(NodeQueries& node, const ObjectRecord& field) {
+Result<FieldState> field_state(cli::Session& session, NodeQueries& node,
+                               const ObjectRecord& field) {
   const auto reply = TRY(node.ask({dry_run_of(field, wire::restore_compares)}));
   // A shard without any user or library answers with a number.
   const auto* const bytes = std::get_if<std::string>(&reply.values.front());
   const auto comparison = bytes != nullptr ? wire::RecordComparison::decode(*bytes) : std::nullopt;
-  return comparison && comparison->changed > 0;
+  if (comparison && comparison->changed > 0) {
+    return FieldState::changed;
+  }
+  if (comparison && comparison->missing == 0) {
+    return FieldState::same;
+  }
+  std::optional<migration::RedisConnection> redis;
+  return field.key == functions_key &&
+                 is_function_clash(try_library(session, redis, field.items[1]))
+             ? FieldState::changed
+             : FieldState::missing;
 }
 
 Result<bool> has_keys(NodeQueries& node) {

@@ -30,9 +30,20 @@ struct ClusterChanges {
 // True, too, if this user may not scan: a cluster that has such a user is in use.
 [[nodiscard]] Result<bool> has_keys(NodeQueries& node);
 
-// True if the shard has this user or library with another text, or has removed the user. `field` is
-// a record of database 255 with one field.
-[[nodiscard]] Result<bool> has_other_text(NodeQueries& node, const ObjectRecord& field);
+// What a shard has in place of a user or library of the backup.
+enum class FieldState : std::uint8_t {
+  same,
+  missing,
+  changed,  // another text, a removed user, or another library with one of the functions
+};
+// `field` is a record of database 255 with one field.
+[[nodiscard]] Result<FieldState> field_state(cli::Session& session, NodeQueries& node,
+                                             const ObjectRecord& field);
+
+struct ShardDifference {
+  FieldState state = FieldState::same;
+  std::string shard{};
+};
 
 // Three things stay away because they would harm a living cluster: a library with a function that
 // another library has now, a user or library that differs at a shard outside the restore, and
@@ -40,8 +51,8 @@ struct ClusterChanges {
 class ClusterData {
  public:
   using HasKeys = std::function<Result<bool>()>;  // asks all shards that are restored
-  // Returns the name of a shard outside the restore that `has_other_text`, or nothing.
-  using FindChange = std::function<Result<std::string>(const ObjectRecord& field)>;
+  // Returns the shard outside the restore at which the field differs most.
+  using FindChange = std::function<Result<ShardDifference>(const ObjectRecord& field)>;
 
   // `wants_default_user`: it comes back even if the cluster has keys.
   ClusterData(cli::Session& session, NodeQueries& node, bool wants_default_user, HasKeys has_keys,
@@ -65,7 +76,6 @@ class ClusterData {
   [[nodiscard]] bool admit_library(const std::string& name, std::string_view code);
   [[nodiscard]] Result<bool> admit_user(const std::string& name,
                                         const std::vector<std::string_view>& texts);
-  [[nodiscard]] std::string try_library(std::string_view code);
 
   cli::Session& session_;
   NodeQueries& node_;

@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <functional>
 #include <list>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <set>
@@ -42,6 +43,13 @@ ObjectRecord without_ttls(ObjectRecord record) {
 // Requires a cluster with several shards.
 const std::string& shard_name(const cli::Session& session) { return session.globals().shard->name; }
 
+// How a shard relates to its backups. The values are the results of `begin_restore`.
+enum class ShardHistory : std::uint8_t {
+  wrote_backup = 0,
+  rebuilt = 1,   // it has none of the nodes that wrote one of the backups
+  restored = 2,  // likewise, but it has restored them before, and the cluster has lost a shard
+};
+
 // Restores into one shard, from the backups that have some of its slots. Stores references.
 class RestoreRun {
  public:
@@ -62,23 +70,49 @@ class RestoreRun {
   NodeQueries& node() { return loader_.node(); }
   [[nodiscard]] const cli::Session& session() const { return session_; }
 
-  // True if the shard has none of the nodes that wrote one of its backups.
-  Result<bool> is_rebuilt() {
+  Result<ShardHistory> history() {
+    auto history = ShardHistory::wrote_backup;
     for (const RestoreSource* source : sources_) {
-      const auto is_foreign = TRY(ask_to_begin(source->index(), wire::restore_dry_run));
-      if (is_foreign == 1) {
-        return true;
+      auto answer = ask_to_begin(source->index(), wire::restore_dry_run, /*reports_repeat=*/true);
+      if (!answer && answer.error().code == ErrorCode::bad_request) {  // a node before 0.4.0
+        answer = ask_to_begin(source->index(), wire::restore_dry_run);
       }
+      const auto found = static_cast<ShardHistory>(TRY(std::move(answer)));
+      if (found == ShardHistory::rebuilt) {
+        return found;
+      }
+      history = std::max(history, found);
     }
-    return false;
+    return history;
   }
 
-  void note_left_out() const {
-    const std::string& name = shard_name(session_);
+  [[nodiscard]] bool has_no_key() const {
+    return std::ranges::all_of(sources_, &RestoreSource::is_empty);
+  }
+
+  void note_left_out(ShardHistory history) const {
+    note(
+        fmt::format("shard {0} {1}, and is left out: deleted keys would come back. --shard {0} "
+                    "restores into it",
+                    shard_name(session_),
+                    history == ShardHistory::restored ? "was restored before" : "was not lost"));
+  }
+
+  void warn_of_repeat() const {
     note(fmt::format(
-        "shard {} was not lost, and is left out: deleted keys would come back. --shard {} "
-        "restores into it",
-        name, name));
+        "warning: shard {} was restored before, and keys that it has deleted since then come "
+        "back; --shard NAME restores only one shard",
+        shard_name(session_)));
+  }
+
+  // The node learns whose backup this is before the first write, so that even an interrupted
+  // restore keeps the nodes of that cluster out (R8.3).
+  std::optional<cli::Failure> begin() {
+    std::optional<cli::Failure> failure;
+    for (const RestoreSource* source : sources_) {
+      failure = failure ? failure : announce(source->index());
+    }
+    return failure;
   }
 
   std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys,
@@ -114,8 +148,7 @@ class RestoreRun {
 
   std::optional<cli::Failure> restore_keys() {
     std::optional<cli::Failure> failure;
-    for (const auto step :
-         {&RestoreRun::begin, &RestoreRun::plan_replacements, &RestoreRun::send_keys}) {
+    for (const auto step : {&RestoreRun::plan_replacements, &RestoreRun::send_keys}) {
       failure = failure ? failure : (this->*step)();
     }
     return failure;
@@ -131,22 +164,16 @@ class RestoreRun {
     cli::print_note(session_.globals(), "restore", sentence);
   }
 
-  // The node learns whose backup this is before the first write, so that even an interrupted
-  // restore keeps the nodes of that cluster out (R8.3).
-  std::optional<cli::Failure> begin() {
-    std::optional<cli::Failure> failure;
-    for (const RestoreSource* source : sources_) {
-      failure = failure ? failure : announce(source->index());
-    }
-    return failure;
-  }
-
-  // The result is 1 if the backup is of another cluster. Older nodes misread the flag for --force,
+  // The result is a ShardHistory. Older nodes misread the flag for --force,
   // but never ask for it.
-  Result<std::int64_t> ask_to_begin(const Index& index, std::int64_t flags) {
+  Result<std::int64_t> ask_to_begin(const Index& index, std::int64_t flags,
+                                    bool reports_repeat = false) {
     Command command{.code = CommandCode::begin_restore,
                     .args = {index.cut, index.predecessors},
                     .number = flags & wire::restore_dry_run};
+    if (reports_repeat) {
+      command.args.emplace_back();
+    }
     auto answer = loader_.node().ask_for<std::int64_t>(command);
     if (!answer && answer.error().code == ErrorCode::refused && is_forced_) {
       command.number |= wire::restore_forced;
@@ -333,59 +360,71 @@ std::optional<cli::Failure> no_key_chosen(const cli::Invocation& call, std::uint
       .advice = has_pattern ? "`*` matches any text: 'user:*'" : ""};
 }
 
-// The backup of a lost shard may be older than a split, and so have keys of healthy shards.
-std::optional<cli::Failure> keep_rebuilt(std::list<RestoreRun>& runs) {
+// Keeps the runs of the shards that were lost last. A backup may also have keys of healthy shards,
+// and of shards that an earlier restore has refilled. `selects_keys`: --keys is given.
+std::optional<cli::Failure> keep_rebuilt(std::list<RestoreRun>& runs, bool selects_keys) {
   if (runs.size() <= 1) {
     return std::nullopt;
   }
-  std::set<const RestoreRun*> healthy;
+  std::map<const RestoreRun*, ShardHistory> histories;
+  auto wanted = ShardHistory::wrote_backup;
   for (RestoreRun& run : runs) {
-    const auto is_rebuilt = run.is_rebuilt();
-    if (!is_rebuilt) {
+    const auto history = run.history();
+    if (!history) {
       cli::Failure failure =
-          failure_of(is_rebuilt.error(), "restore", run.session(), run.node().is_greeted());
+          failure_of(history.error(), "restore", run.session(), run.node().is_greeted());
       failure.what += fmt::format(" (shard {}); nothing was restored", shard_name(run.session()));
       failure.advice += failure.advice.empty() ? "" : "; ";
       failure.advice += "--shard NAME restores one shard";
       return failure;
     }
-    if (!*is_rebuilt) {
-      healthy.insert(&run);
+    histories[&run] = *history;
+    // A run that resumes an interrupted restore has keys for the restored shard.
+    const bool may_resume =
+        *history == ShardHistory::restored && !(selects_keys && run.has_no_key());
+    if (*history == ShardHistory::rebuilt || (may_resume && wanted != ShardHistory::rebuilt)) {
+      wanted = *history;
     }
   }
-  if (healthy.size() < runs.size()) {
-    runs.remove_if([&](const RestoreRun& run) {
-      if (healthy.contains(&run)) {
-        run.note_left_out();
-      }
-      return healthy.contains(&run);
-    });
+  runs.remove_if([&](const RestoreRun& run) {
+    const ShardHistory history = histories.at(&run);
+    if (history != wanted && !(selects_keys && run.has_no_key())) {
+      run.note_left_out(history);
+    }
+    return history != wanted;
+  });
+  if (wanted == ShardHistory::restored && runs.size() > 1) {
+    std::ranges::for_each(runs, &RestoreRun::warn_of_repeat);
   }
   return std::nullopt;
 }
 
 // A ClusterData::FindChange that asks the shards without a run.
-Result<std::string> find_other_text(cli::Shards& shards, const std::list<RestoreRun>& runs,
-                                    const ObjectRecord& field) {
+Result<ShardDifference> find_difference(cli::Shards& shards, const std::list<RestoreRun>& runs,
+                                        const ObjectRecord& field) {
+  ShardDifference found;
   for (cli::Shard& shard : shards) {
     if (std::ranges::any_of(
             runs, [&](const RestoreRun& run) { return &run.session() == &shard.session; })) {
       continue;
     }
     NodeQueries node(shard.session, shard.session.client(), "restore", "as long as --timeout says");
-    const auto differs = has_other_text(node, field);
-    if (!differs) {
+    const auto state = field_state(shard.session, node, field);
+    if (!state) {
       return std::unexpected(
           Error{ErrorCode::refused,
                 fmt::format("cannot ask shard {} whether users or libraries have changed since the "
                             "backup: {}; --force restores them anyway",
-                            shard.route.claim.name, differs.error().message)});
+                            shard.route.claim.name, state.error().message)});
     }
-    if (*differs) {
-      return shard.route.claim.name;
+    if (*state > found.state) {
+      found = {*state, shard.route.claim.name};
+    }
+    if (found.state == FieldState::changed) {
+      break;
     }
   }
-  return std::string();
+  return found;
 }
 
 // The users of the first shard come back only when all shards have their keys, so a run that has
@@ -412,11 +451,11 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
                     call.option("--shard")),
         "kvctl shard status");
   }
-  if (auto failure = keep_rebuilt(runs)) {
+  if (auto failure = keep_rebuilt(runs, call.has("--keys"))) {
     return failure;
   }
   const auto find_change = [&](const ObjectRecord& field) {
-    return call.has("--force") ? std::string() : find_other_text(shards, runs, field);
+    return call.has("--force") ? ShardDifference() : find_difference(shards, runs, field);
   };
   const auto any_has_keys = [&] {
     Result<bool> found = false;
@@ -432,6 +471,10 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
     if (!failure && !call.has("--dry-run")) {
       evictions.watch(run.session());
     }
+  }
+  // All shards come before the first key, so that they have the same history after an interruption.
+  for (RestoreRun& run : runs) {
+    failure = failure ? failure : run.begin();
   }
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.restore_keys();

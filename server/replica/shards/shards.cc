@@ -33,6 +33,11 @@ Shards::Shards(const Store& store, const Config& config, Group& group, Replicato
 
 // ---------------------------------------------------------------- clients
 
+bool Shards::has_forgotten_shard() const {
+  return std::ranges::any_of(map_.entries(),
+                             [](const auto& known) { return known.second.is_forgotten; });
+}
+
 const shard::Routes& Shards::routes() {
   refresh();
   return routes_;

@@ -24,6 +24,7 @@ class Shards {
 
   // -- clients --
   [[nodiscard]] const shard::Routes& routes();
+  [[nodiscard]] bool has_forgotten_shard() const;
   // Removes from a session token what only the other half of a split has. The token of any other
   // shard is an error (R11.4).
   [[nodiscard]] std::optional<wire::Error> localize(VersionVector& token, shard::ShardId of) const;
