@@ -13,7 +13,6 @@ import contextlib
 import os
 import pathlib
 import random
-import shutil
 import signal
 import sys
 import time
@@ -186,16 +185,10 @@ def move_leader(soak):
 
 
 def plant_loss(soak):
-    """A partitioned member takes writes, and then starts on an older copy of its disk."""
-    node, copy = soak.hub.nodes[1], soak.lab.path / "older"
-    node.stop()
-    shutil.copytree(node.data, copy)
-    node.start().ok("partition")
-    time.sleep(10)
-    node.kill()
-    shutil.rmtree(node.data)
-    copy.rename(node.data)
-    node.start()
+    """One acknowledged write disappears from all members."""
+    soak.wait()
+    writer = soak.writers[0]
+    retry_at(writer.nodes[0], lambda client: client.transaction(["LPOP", writer.ledger.list]))
 
 
 def plant_leak(soak):
