@@ -200,7 +200,8 @@ void ClientSession::users_changed() {
   }
   const resp::Users& users = listener_.users_->users();
   const auto before = std::exchange(user_, users.find(user_->name));
-  if (!user_) {
+  if (!user_ || user_->replaces(*before)) {
+    user_.reset();
     refuse(Rejection::login, {wire::ErrorCode::refused, "the user of this connection was removed"});
     return;
   }

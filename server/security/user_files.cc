@@ -81,8 +81,11 @@ std::string UserFiles::problem_of_acl_file(resp::Users& users) {
     return file + " differs from the cluster in the user " + name +
            "; ACL LOAD applies the file, ACL SAVE overwrites it";
   };
-  for (const auto& [name, user] : *wanted) {
+  for (auto [name, user] : *wanted) {
     const auto present = users.find(name);
+    if (present) {
+      user.keep_database_limit(*present);
+    }
     if (!present || rules_with_sorted_passwords(*present) != rules_with_sorted_passwords(user)) {
       return differs_in(name);
     }

@@ -166,6 +166,24 @@ def scenario_revocation_of_an_unseen_grant(lab):
         eventually(lambda: is_error(connection(node, b"x", b"pw").ask(b"FLUSHALL")), f"{node.name} refuses FLUSHALL")
 
 
+def scenario_user_that_is_created_again(lab):
+    """the connections of a removed user end also at a node that gets its successor at the same moment"""
+    a, b = lab.cluster("a", "b")
+    admin = connection(a)
+    admin.ask(b"ACL", b"SETUSER", b"x", b"on", b">leaked", b"+ping")
+    converge(a, b)
+    old = connection(b, b"x", b"leaked")
+    admin.send([[b"MULTI"], [b"ACL", b"DELUSER", b"x"], [b"ACL", b"SETUSER", b"x", b"on", b"nopass", b"+ping"], [b"EXEC"]])
+    check_equal([admin.read() for _ in range(4)][-1], [1, OK], "the removal and the new user")
+    converge(a, b)
+
+    def has_ended():
+        with contextlib.suppress(OSError, Closed):
+            return not old.ask(b"PING")
+        return True
+    eventually(has_ended, "the old connection at b ends")
+
+
 def scenario_way_in(lab):
     """locked out: a restart with --default-password-file lets the operator in again; a users file of Redis is taken over"""
     file = lab.path / "users.acl"

@@ -312,6 +312,7 @@ User User::common_part(const User& a, const User& b) {
   common.enabled = a.enabled && b.enabled;
   common.needs_no_password = a.needs_no_password && b.needs_no_password;
   common.sanitize = a.sanitize == b.sanitize ? a.sanitize : Sanitize::check;
+  common.recreated_ms = std::max(a.recreated_ms, b.recreated_ms);
   common.passwords = common_passwords(a, b);
   common.selectors.clear();
   for (const Selector& one : a.selectors) {

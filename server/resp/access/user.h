@@ -30,6 +30,8 @@ struct User {
   bool enabled = false;
   bool needs_no_password = false;
   Sanitize sanitize = Sanitize::unset;
+  // Unix ms, if it took the name of a removed user; else 0. A node that lags may see no removal.
+  std::int64_t recreated_ms = 0;
   std::vector<Password> passwords;
   std::vector<Selector> selectors{1};  // the first one has the rules outside of parentheses
 
@@ -43,6 +45,7 @@ struct User {
 
   [[nodiscard]] bool is_open() const { return enabled && needs_no_password; }  // to everybody
   [[nodiscard]] bool allows_everything() const;
+  [[nodiscard]] bool replaces(const User& old) const { return recreated_ms > old.recreated_ms; }
   [[nodiscard]] Verdict check(const CommandInfo& info,
                               std::span<const std::string_view> args) const;
   // True if a selector that allows the command allows this use of all keys.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "crdt/types/string.h"
 #include "server/replica/state_machine/observers/watched_keys.h"
 #include "server/resp/values/elements.h"
 #include "server/resp/values/internal_texts.h"
@@ -11,6 +12,21 @@ namespace starling::resp {
 namespace {
 
 constexpr std::string_view removed_user = "removed";
+// The last word of a text, as in "on nopass +get recreated:1790000000000". No rule has this form.
+constexpr std::string_view recreated_word = " recreated:";
+
+std::int64_t recreated_ms_in(std::string_view text) {
+  const std::size_t at = text.rfind(recreated_word);
+  return at == std::string_view::npos
+             ? 0
+             : parse_integer(text.substr(at + recreated_word.size())).value_or(0);
+}
+
+User parse_text(const std::string& name, std::string_view text) {
+  User user = User::parse(name, text);
+  user.recreated_ms = recreated_ms_in(text);
+  return user;
+}
 
 }  // namespace
 
@@ -35,7 +51,15 @@ void UserStore::put(std::string_view name, std::string_view text) {
   }
 }
 
-void UserStore::write(const User& user) { put(user.name, user.describe()); }
+void UserStore::write(const User& user) {
+  const std::string old = InternalTexts(tx_, InternalTexts::users).get(user.name).value_or("");
+  const std::int64_t recreated_ms =
+      old == removed_user ? tx_.now_ms() : std::max(recreated_ms_in(old), user.recreated_ms);
+  put(user.name,
+      user.describe() +
+          (recreated_ms == 0 ? "" : std::string(recreated_word) + std::to_string(recreated_ms)));
+}
+
 void UserStore::remove(std::string_view name) { put(name, std::string(removed_user)); }
 
 std::optional<User> user_of(const UserStore::Versions& versions, const std::string& name) {
@@ -45,9 +69,9 @@ std::optional<User> user_of(const UserStore::Versions& versions, const std::stri
     return name == "default" ? std::optional(User::usual_default()) : std::nullopt;
   }
   const std::vector<std::string>& texts = found->second;
-  User user = User::parse(name, texts.front());
+  User user = parse_text(name, texts.front());
   for (std::size_t i = 1; i < texts.size(); ++i) {
-    user = User::common_part(user, User::parse(name, texts[i]));
+    user = User::common_part(user, parse_text(name, texts[i]));
   }
   return user;
 }

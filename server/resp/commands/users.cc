@@ -175,7 +175,10 @@ bool replace_users(UserStore& store, const UserMap& users) {
     }
   }
   // An unchanged user is written, too: that revokes the grants that this node has not seen.
-  for (const auto& [name, user] : users) {
+  for (auto [name, user] : users) {
+    if (const auto known = before.find(name); known != before.end()) {
+      user.keep_database_limit(known->second);
+    }
     store.write(user);
   }
   return true;

@@ -57,7 +57,8 @@ void AuthState::users_changed() {
     return;
   }
   auto user = server_.users().find(user_->name);
-  if (!user || (is_provisional_ && is_logged_in_ && user->describe() != user_->describe()) ||
+  if (!user || user->replaces(*user_) ||
+      (is_provisional_ && is_logged_in_ && user->describe() != user_->describe()) ||
       !session_.subscriptions().are_allowed_for(*user)) {
     user_ = server_.users().default_user();
     is_logged_in_ = is_unrestricted_ = false;

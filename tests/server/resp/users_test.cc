@@ -390,6 +390,10 @@ TEST_CASE("a user that is limited to some databases reaches no other by any comm
     CHECK(ada.sends("COPY k k DB 3").hears().starts_with("-NOPERM") == (rule != "+select|3"));
     server.redis.ask("ACL SETUSER ada -select");
     CHECK(ada.sends("MOVE k 5").hears().starts_with("-NOPERM"));
+    server.tools.file_name = "users.acl";
+    server.tools.file = "user ada on >pw ~* +@write\n";
+    CHECK(server.redis.ask("ACL LOAD") == "OK");
+    CHECK(ada.sends("MOVE k 5").hears().starts_with("-NOPERM"));
   }
 }
 
