@@ -343,10 +343,11 @@ def scenario_replaced_elements_keep_the_ttl(lab):
     save(edge)
     changes = "HSET {} tea 2", "HSET {} milk 1", "HDEL {} tea"
     run_all(edge, *(change.format("shop:uploaded") for change in changes))
+    once(edge, hub, "--up", "shop:")
+    check(ask(hub, "TTL", "shop:uploaded") > 0, "the upload has removed the TTL")
     for change in changes:
         run_all(edge, change.format("shop:adopted"))
         once(edge, hub, "--up", "shop:")
-    check(ask(hub, "TTL", "shop:uploaded") > 0, "the upload has removed the TTL")
     suffer(edge, "older disk")
     check_equal(once(edge, hub, "--up", "shop:", "--adopt").returncode, 0, "exit code of the adoption")
     for node in hub, edge:

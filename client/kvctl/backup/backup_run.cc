@@ -8,6 +8,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/kvctl/backup/file_copy.h"
+#include "client/kvctl/backup/manifest.h"
 #include "client/kvctl/backup/pruning.h"
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/json.h"
@@ -209,8 +210,14 @@ void BackupRun::warn_of_short_log() {
 }
 
 std::optional<cli::Failure> BackupRun::prune() {
-  auto pruning =
-      order_.keep > 0 ? delete_old(path_, order_.keep, order_.has_manifest) : FileResult<Pruning>();
+  if (order_.keep == 0) {
+    return std::nullopt;
+  }
+  std::optional<std::set<std::string>> listed;
+  if (order_.has_manifest) {
+    listed = names_in_manifests(std::filesystem::path(path_).parent_path());
+  }
+  auto pruning = delete_old(path_, order_.keep, listed);
   if (!pruning) {
     pruning.error().what.insert(0, "the backup is complete, but old ones were not deleted: ");
     return failure_of(pruning.error(), "backup");
@@ -249,7 +256,7 @@ void BackupRun::warn_of_missing_writes() const {
                     node_.facts.name, node_.facts.stuck_ops));
   }
   if (const auto earlier = order_.to_directory && !order_.point ? previous_backup() : std::nullopt;
-      earlier && !index_.covers(*earlier->index)) {
+      earlier && index_.lacks_writes_of(*earlier->index)) {
     note(fmt::format(
         "warning: {} has writes that this backup lacks: the node is behind, or has lost "
         "them; a restore of {} takes the newest backup anyway",

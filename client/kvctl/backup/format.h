@@ -104,6 +104,10 @@ struct Index {
   [[nodiscard]] std::uint64_t bytes() const;  // of all records or files
   // True if the node had seen every write that the other backup has.
   [[nodiscard]] bool covers(const Index& other) const;
+  // Not `covers`, unless this cluster has more predecessors: it was restored since.
+  [[nodiscard]] bool lacks_writes_of(const Index& other) const {
+    return predecessors.size() <= other.predecessors.size() && !covers(other);
+  }
   // True if this backup has ops beyond the last op of a sealed origin: the cluster has lost them.
   // `sealed` has the seals of a node, and `sealed_ends` is as `ends`.
   [[nodiscard]] bool has_lost_writes(const VersionVector& sealed,

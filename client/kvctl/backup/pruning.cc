@@ -10,7 +10,6 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/directory.h"
-#include "client/kvctl/backup/manifest.h"
 #include "common/try.h"
 
 namespace starling::backup {
@@ -85,13 +84,12 @@ std::vector<const ListedBackup*> before_falls(const std::vector<ListedBackup>& a
 
 }  // namespace
 
-FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep, bool has_manifest) {
+FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep,
+                               const std::optional<std::set<std::string>>& listed) {
   const auto file = TRY(BackupFile::open(fresh));
   const std::string folder = std::filesystem::path(fresh).parent_path();
   const std::vector<ListedBackup> all = backups_in(folder);
-  std::set<std::string> old =
-      names_beyond(all, file.index(), keep,
-                   has_manifest ? std::optional(names_in_manifests(folder)) : std::nullopt);
+  std::set<std::string> old = names_beyond(all, file.index(), keep, listed);
   Pruning pruning;
   for (const ListedBackup* backup : before_falls(all, file.index())) {
     if (file.index().covers(*backup->index) && old.erase(backup->name) > 0) {

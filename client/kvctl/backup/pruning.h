@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -20,9 +22,10 @@ struct Pruning {
 // all. Deletes the older ones, but only those whose names kvctl has chosen, none that a
 // remaining backup needs, and none with writes that the fresh one has not seen. Also keeps the
 // backup before the largest and the latest fall in keys, if more than half of them went.
-// `has_manifest`: the fresh one is in the folder of a shard. Then only backups that a manifest
-// lists count for `keep`, because the others are of runs that failed at another shard.
-[[nodiscard]] FileResult<Pruning> delete_old(const std::string& fresh, std::size_t keep,
-                                             bool has_manifest = false);
+// `listed`: in the folder of a shard, the backups that a manifest lists. Only these count for
+// `keep`, because the others are of runs that failed at another shard.
+[[nodiscard]] FileResult<Pruning> delete_old(
+    const std::string& fresh, std::size_t keep,
+    const std::optional<std::set<std::string>>& listed = {});
 
 }  // namespace starling::backup

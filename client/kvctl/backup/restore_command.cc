@@ -294,8 +294,7 @@ void warn_of_richer_backup(const cli::Globals& globals, const BackupFile& file) 
   const Index& newest = file.index();
   const auto backups = backups_in(std::filesystem::path(file.path()).parent_path());
   for (const ListedBackup& backup : backups | std::views::reverse) {
-    if (backup.is_of(newest.cluster) && backup.index->predecessors == newest.predecessors &&
-        !newest.covers(*backup.index)) {
+    if (backup.is_of(newest.cluster) && newest.lacks_writes_of(*backup.index)) {
       cli::print_note(
           globals, "restore",
           fmt::format("warning: {} has writes that this backup lacks; name that file to restore it",

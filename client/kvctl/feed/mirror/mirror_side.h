@@ -38,6 +38,8 @@ class MirrorSide {
   [[nodiscard]] std::string cursor() const { return watch_.cursor(); }
   // At the last `next`. A later `run` sees more, if only the writes of the mirror itself.
   [[nodiscard]] bool is_caught_up() const { return !first_page_ && was_caught_up_; }
+  // True if `next` returns the page that `resume` has read, which lacks all later writes.
+  [[nodiscard]] bool has_old_page() const { return first_page_.has_value(); }
   [[nodiscard]] bool is_scanning() const { return !watch_.is_synced(); }
 
   [[nodiscard]] Result<RedisReplies> run(std::vector<RedisCommand> commands);

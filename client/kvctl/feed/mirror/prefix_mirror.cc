@@ -185,11 +185,12 @@ Result<void> PrefixMirror::follow_copy() {
   constexpr int max_pages = 64;
   for (int page = 0; page < max_pages; ++page) {
     const bool is_scan = is_scanning();
+    const bool is_old = copy_.has_old_page();
     auto changes = TRY(copy_.next());
     copy_read_at_ = Clock::now();
     sides_.echoes.remove_from(changes);
     std::erase_if(changes, [&](const auto& change) { return postponed_.contains(change.key); });
-    const bool is_last = copy_.is_caught_up();
+    const bool is_last = copy_.is_caught_up() && !is_old;
     if (is_last) {
       sides_.echoes.clear();
       has_unseen_writes_ = false;
@@ -216,9 +217,10 @@ Result<void> PrefixMirror::compare_keys(const Keys& keys) {
   return postponed_.note_compared(edge_.client(), keys, refused, sides_.written_keys);
 }
 
+// Storing the state fails after a flush of the edge, or an --overwrite in the other direction.
 Result<void> PrefixMirror::before_write() {
   has_unseen_writes_ = true;
-  return plan_.is_up ? guard_.before_upload() : Result<void>();
+  return plan_.is_up ? guard_.before_upload() : state_.store();
 }
 
 // ---------------------------------------------------------------- the state
