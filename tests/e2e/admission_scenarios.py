@@ -86,6 +86,21 @@ def scenario_empty_node_with_the_same_address(lab):
     check_equal(a.ok("get", "price"), "10", "the price at a")
 
 
+def scenario_wiped_pair_with_new_identities(lab):
+    """a list with which two empty nodes began a cluster merges it with no other, whatever their names and addresses are"""
+    a, b, c = with_one_list(lab, "abc")
+    start_together([a, b])
+    a.ok("set", "price", "0")
+    a.wait_converged()
+    for node in a, b:
+        node.stop()
+    c.join = []
+    c.start().ok("set", "price", "10")
+    a.start()
+    eventually(lambda: "nobody has asked for a merge" in a.log(), "a refuses c")
+    check_equal([node.ok("get", "price") for node in (a, c)], ["0", "10"], "the prices")
+
+
 def scenario_wiped_pair_with_host_names(lab):
     """two wiped nodes notice an old member also if --join spells its address in another way"""
     a, b, c = nodes = with_one_list(lab, "abc", host="localhost")

@@ -50,10 +50,11 @@ bool JoinState::is_used(const std::string& address) const {
 // with it entries that nobody else has. So it is as good to have all that a ready member has now.
 void JoinState::consider_goal(const Link& link) {
   const VersionVector& applied = group_.applied();
+  const auto is_companion = [&](std::uint64_t node) { return companions_.contains(node); };
   if (applied.empty() && link.applied.empty()) {
     companions_.insert(link.node);
-  } else if (applied.empty() && joined_ && (!link.ready || !companions_.contains(link.node)) &&
-             !mutant("empty_node_serves")) {
+  } else if (applied.empty() && joined_ && !mutant("empty_node_serves") &&
+             !std::ranges::all_of(writers_in(link.applied), is_companion)) {
     restart(link);
   }
   if (!joined_ && link.ready && !link.applied.empty() &&
@@ -62,8 +63,8 @@ void JoinState::consider_goal(const Link& link) {
   }
 }
 
-// Empty nodes may have begun a cluster because they have lost their disks. Such a node meets the
-// data of the old cluster at a node that it did not know, or at a companion that is copying it.
+// Empty nodes may have begun a cluster because they have lost their disks. The data of the old
+// cluster then has writers that they do not know.
 void JoinState::restart(const Link& link) {
   joined_ = false;
   has_restarted_ = true;
@@ -84,10 +85,8 @@ std::optional<std::string> JoinState::update(Now now) {
   if (!joined_ && goal_ && goal_->leq(group_.applied())) {
     joined_ = true;
     reached_goal_ = *goal_;
-    if (!goal_->empty()) {
-      used_.resize(config_.join.size());
-      std::ranges::transform(config_.join, used_.begin(), hash_of_address);
-    }
+    used_.resize(config_.join.size());
+    std::ranges::transform(config_.join, used_.begin(), hash_of_address);
     save();
     outbox_.report(Severity::info, "caught up with the member it joined: ready");
   }

@@ -34,8 +34,8 @@ class JoinState {
   [[nodiscard]] bool knows_no_data() const;
   // False until this node has everything that the first ready member had when they met.
   [[nodiscard]] bool has_joined() const { return joined_; }
-  // True if this address of --join has led to a member, or was in the list that gave this node its
-  // first data. It then asks for no merge.
+  // True if this address of --join has led to a member, or was in the list with which this node
+  // joined or began its cluster. It then asks for no merge.
   [[nodiscard]] bool is_used(const std::string& address) const;
   // V of the first ready member that this node has met.
   [[nodiscard]] const std::optional<VersionVector>& goal() const { return goal_; }

@@ -43,15 +43,11 @@ std::string address_of_sender(const wire::Hello& hello) {
   return sender != hello.members.end() ? sender->peer_address : "";
 }
 
-// True if the sender has an active member that `node` seems to replace: one with its address, or
-// with its name, because a recreated node may get another address. Without --join a name proves
-// nothing, since the default is the host's name.
-bool lists_replaced_member(const wire::Hello& hello, const Config& config, std::uint64_t node) {
-  return std::ranges::any_of(hello.members, [&](const wire::Member& member) {
-    return member.node != node && member.node != hello.node &&
-           member.state == wire::MemberState::active &&
-           ((!config.peer_address.empty() && member.peer_address == config.peer_address) ||
-            (!config.join.empty() && member.name == config.name));
+// True if the sender has an active member at this address that is neither itself nor `node`.
+bool lists_other_node_at(const wire::Hello& hello, const std::string& address, std::uint64_t node) {
+  return !address.empty() && std::ranges::any_of(hello.members, [&](const wire::Member& member) {
+    return member.node != node && member.node != hello.node && member.peer_address == address &&
+           member.state == wire::MemberState::active;
   });
 }
 
@@ -315,12 +311,12 @@ bool PeerAdmission::survives_wipe(const Link& link, const wire::Hello& hello) {
                            join_.has_joined() && !mutant("wiped_pair_stays");
   if (!(config_.join.empty() ? members_.size() == 1 : was_awaited) || hello.applied.empty() ||
       group_.applied().empty() || !membership_.predecessors().empty() ||
-      !lists_replaced_member(hello, config_, own_.node) || !is_stranger(hello) ||
+      !lists_other_node_at(hello, config_.peer_address, own_.node) || !is_stranger(hello) ||
       mutant("wipe_unnoticed")) {
     return true;
   }
   connections_.refuse_for_good(
-      "it has the address or name of a member of the cluster of " + hello.name +
+      "it has the address of a member of the cluster of " + hello.name +
           ", but was started with an empty directory and " +
           (config_.join.empty() ? "without --join" : "has met only other empty nodes") +
           ", and has taken writes since",
@@ -344,7 +340,7 @@ bool PeerAdmission::admits_stranger(Link& link, const wire::Hello& hello, Now no
   }
   const bool replaces_member = lists_address(members_.all(), link.dialed) ||
                                lists_address(members_.all(), address_of_sender(hello));
-  const bool is_wiped = lists_replaced_member(hello, config_, own_.node);
+  const bool is_wiped = lists_other_node_at(hello, config_.peer_address, own_.node);
   const bool is_asked = join_.has_joined() &&
                         (!join_.is_used(link.dialed) || mutant("used_join_merges")) &&
                         (!(replaces_member || is_wiped) || mutant("wiped_node_merges")) &&
