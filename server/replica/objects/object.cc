@@ -276,6 +276,7 @@ bool Object::is_in_the_way_of(ObjectType type) const {
 }
 
 void Object::clear_for(ObjectType type, Ttl ttl) {
+  const bool was_expired = expired_;
   kill_expired();
   const bool is_replaced = is_in_the_way_of(type);
   if (is_replaced && ttl == Ttl::keep) {
@@ -283,7 +284,7 @@ void Object::clear_for(ObjectType type, Ttl ttl) {
     return;
   }
   // Only a PERSIST wins over the deadline of a concurrent eviction (R12.2).
-  const bool persists = ttl == Ttl::clear && has_deadline_cell_ && exists() &&
+  const bool persists = ttl == Ttl::clear && (was_expired || (has_deadline_cell_ && exists())) &&
                         tx_.may_race_volatile_eviction() && !mutant("set_loses_to_eviction");
   if (is_replaced) {
     erase_at_once();
@@ -293,7 +294,7 @@ void Object::clear_for(ObjectType type, Ttl ttl) {
     deadline_.reset();
   }
   create(type);
-  if (persists && (is_replaced || deadline_)) {
+  if (persists && (was_expired || is_replaced || deadline_)) {
     expire_at(never_expires);
   }
 }

@@ -210,6 +210,25 @@ void refill_meets_eviction(Stage& stage) {
   stage.expect_value(0, cached_key(0), "lasting");
 }
 
+// The delete at n1 has not seen the TTL that the eviction replaces.
+void delete_meets_eviction(Stage& stage) {
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
+  start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  (void)stage.redis(0, "SET token old EX 1000");
+  cache_keys(stage, 0, 1, 1);
+  stage.settle();
+  hold_back_entries(stage, 1);
+  (void)stage.redis(1, "DEL token");
+  (void)stage.redis(0, "SET token " + cached_value() + " EX 1000");
+  set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
+  stage.run(second);
+  set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  drop_nothing(stage);
+  stage.run(5 * second);
+  stage.settle();
+  stage.expect_redis(0, "TTL token", wire::Result(std::int64_t{-2}));
+}
+
 // The isolated n1 evicts so much that evicted keys no longer wait for n0.
 void cache_is_renewed_beyond_a_cut(Stage& stage) {
   stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
@@ -310,6 +329,8 @@ constexpr std::array of_evictions{
     Scenario{"refill_meets_eviction",
              "under a volatile policy, a key that is deleted and set again survives its eviction",
              refill_meets_eviction},
+    Scenario{"delete_meets_eviction", "a concurrent delete brings no evicted value back",
+             delete_meets_eviction},
     Scenario{"cache_is_renewed_beyond_a_cut",
              "many evicted keys do not end the wait for a member that may have renewed a key",
              cache_is_renewed_beyond_a_cut},

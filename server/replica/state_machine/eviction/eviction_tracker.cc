@@ -115,6 +115,10 @@ void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
          (kind == CellKind::string_register && data_size_.large_key(key_hash) != nullptr))) {
       data_size_.note_new_key(*key, key_hash);
     }
+    if (is_first_write && is_volatile(policy_) && !marks_.empty() && state_.is_concurrent(entry) &&
+        has_lone_deadline(*key) && !mutant("refilled_key_evicted")) {
+      wrongly_evicted_.push_back(*key);
+    }
     data_size_.note(op, key_hash, is_first_write, entry.origin == state_.self);
     if (is_kill || is_deadline(kind)) {
       note_deadline(entry, op, key_hash);
@@ -135,6 +139,14 @@ void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
   }
 }
 
+// A concurrent delete leaves the deadline of an eviction without its value. Reads only memory.
+bool EvictionTracker::has_lone_deadline(const ObjectKey& key) {
+  const Cells cells = state_.memtable.in_memory(key);
+  const CellName deadline{CellKind::deadline, {}};
+  return cells.existence() == Presence::absent &&
+         cells.is_at(cells.lower_bound(deadline), deadline);
+}
+
 // `op` sets or removes the deadline of its key or field.
 void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash) {
   const auto* const assign = std::get_if<Assign>(&op.change);
@@ -145,12 +157,6 @@ void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint6
   data_size_.note_deadline(key_hash, op.key.cell.kind(), deadline);
   if (op.key.cell.kind() == CellKind::field_deadline) {
     return;
-  }
-  // A client of another member has deleted the key or its TTL, perhaps beside an eviction.
-  const auto* const kill = std::get_if<Kill>(&op.change);
-  if (assign == nullptr && (kill == nullptr || !kill->expired) && is_volatile(policy_) &&
-      !marks_.empty() && state_.is_concurrent(entry) && !mutant("refilled_key_evicted")) {
-    wrongly_evicted_.push_back(op.key.object);
   }
   if (deadline != never_expires && volatile_keys_.is_on() &&
       is_evictable(policy_, op.key.object, deadline)) {

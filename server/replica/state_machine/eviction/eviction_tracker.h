@@ -43,8 +43,8 @@ class EvictionTracker {
   // True if the key is stored, and no eviction hides it.
   [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
 
-  // The keys whose eviction under a volatile policy may be concurrent with the removal of their
-  // TTL, as by a delete and a new write. KeyEvictor takes them out.
+  // The keys that a client has deleted and filled again without a TTL, while a volatile policy
+  // evicted their old values. KeyEvictor takes them out.
   [[nodiscard]] std::vector<ObjectKey>& wrongly_evicted() { return wrongly_evicted_; }
 
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
@@ -60,6 +60,7 @@ class EvictionTracker {
  private:
   void note_evictions(const Entry& entry);
   void note_sizes_and_uses(const Entry& entry);
+  [[nodiscard]] bool has_lone_deadline(const ObjectKey& key);
   void note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash);
 
   AppliedState& state_;
