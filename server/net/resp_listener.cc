@@ -129,6 +129,15 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   // True while a writing command still runs for a client that has disconnected.
   [[nodiscard]] bool works() const { return session_.runs_long_command(); }
   [[nodiscard]] bool writes() const { return session_.has_unfinished_write(); }
+  // True while the client takes in a large reply, which may have the only copy of a popped job.
+  [[nodiscard]] bool is_sending() {
+    constexpr std::uint64_t max_pause_us = 2'000'000;
+    const std::size_t unsent = connection_->unsent();
+    if (std::exchange(unsent_at_progress_, unsent) != unsent) {
+      sent_us_ = now();
+    }
+    return unsent > 0 && now() < sent_us_ + max_pause_us;
+  }
 
   // `now_us`: the end of the tick; 0: not at the end of one.
   void flush(std::uint64_t now_us = 0) {
@@ -182,7 +191,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   }
 
   void sweep() {
-    if (state_ == State::leaving && now() >= leaving_since_us_ + listener_.limits_.linger_us) {
+    if (state_ == State::leaving && now() >= leaving_since_us_ + listener_.limits_.linger_us &&
+        !is_sending()) {
       go();
     } else if (state_ == State::open && session_.input().size() > 0 && !session_.is_blocked() &&
                now() >= progress_us_ + listener_.limits_.partial_us) {
@@ -341,6 +351,8 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   std::uint64_t progress_us_ = 0;     // when the client last sent bytes
   std::uint64_t took_us_ = 0;         // when the client last read replies
   std::size_t unsent_before_ = 0;
+  std::uint64_t sent_us_ = 0;  // when `is_sending` last saw progress
+  std::size_t unsent_at_progress_ = 0;
 };
 
 RespListener::RespListener(resp::Backend& backend, const resp::Options& options,
@@ -438,8 +450,10 @@ bool RespListener::empty() const {
 
 bool RespListener::writes() const {
   const auto writes = [](const auto& connection) { return connection->writes(); };
-  return std::ranges::any_of(connections_, writes, &decltype(connections_)::value_type::second) ||
-         std::ranges::any_of(graveyard_, writes);
+  const auto works = [&](const auto& one) {
+    return writes(one.second) || one.second->is_sending();
+  };
+  return std::ranges::any_of(connections_, works) || std::ranges::any_of(graveyard_, writes);
 }
 
 std::uint64_t RespListener::waiting() const {

@@ -468,3 +468,19 @@ def scenario_doctor(lab):
         c.ok(*shlex.split(line))
     a.wait_converged()
     check_equal(advice_of(a), [], "the advice after the rules")
+
+
+def scenario_stop_delivers_a_large_job(lab):
+    """a stopping node sends the whole job that it has popped, also to a worker that reads slowly"""
+    node = lab.node("a")
+    job = b"x" * (8 << 20)
+    check_equal(Client(node).ask(b"RPUSH", b"q", job), 1, "RPUSH")
+    with node.connect("resp") as worker:
+        worker.sendall(b"BLPOP q 0\r\n")
+        received = len(worker.recv(1 << 16))
+        node.process.terminate()
+        while part := worker.recv(1 << 16):
+            received += len(part)
+            time.sleep(len(part) / (1 << 20) if received < 4 << 20 else 0)
+    check_in_time(received > len(job), f"the worker has got {received} bytes")
+    check_equal(node.process.wait(), 0, "the exit code")

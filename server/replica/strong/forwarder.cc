@@ -178,7 +178,9 @@ void Forwarder::receive(ConnectionId from, strong::CallAnswer answer, Now now) {
       lose_leader();  // until its next announcement, so that the call does not bounce
     }
     send_again(take_sent(sent));
-  } else if (!awaits_receipt(forwarded)) {
+  } else if (awaits_receipt(forwarded)) {
+    forwarded.is_dropped_by_leader = true;
+  } else {
     give_up(take_sent(sent), true);
   }
 }
@@ -194,6 +196,8 @@ void Forwarder::take_receipts() {
     const auto sent = sent_.find(receipt.number);
     if (sent != sent_.end() && receipt.answer) {
       finish(take_sent(sent), std::move(*receipt.answer));
+    } else if (sent != sent_.end() && sent->second.is_dropped_by_leader) {
+      give_up(take_sent(sent), true);
     } else if (sent != sent_.end()) {
       sent->second.may_have_run = true;
     }

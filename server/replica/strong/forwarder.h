@@ -79,7 +79,8 @@ class Forwarder {
     std::optional<std::uint64_t> orphaned_us = {};
     ConnectionId connection = 0;
     bool is_abandoned = false;
-    bool may_have_run = false;  // although no receipt has its answer
+    bool may_have_run = false;          // although no receipt has its answer
+    bool is_dropped_by_leader = false;  // only its receipt can still bring the answer
 
     [[nodiscard]] bool may_take_element() const { return call.options.is_try && call.may_write; }
   };

@@ -134,8 +134,7 @@ void rule_during_long_write(Stage& stage) {
   stage.expect(!*stored, "sim", "the command has ended: this scenario proves nothing");
   stage.expect(begin_strong_keys(stage.cluster(), {0, 1, 2}), "liveness", "the rule is not added");
   stage.run(20 * second);
-  stage.expect(text_of(stored) == describe(wire::Result(std::int64_t{30})), "R10.6",
-               "the answer is " + text_of(stored));
+  expect_answer(stage, stored, "30", "R10.6");
 }
 
 void worker_in_minority(Stage& stage) {
