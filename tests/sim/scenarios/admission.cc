@@ -424,7 +424,7 @@ void second_wiped_node_waits(Stage& stage) {
   stage.start(1);
   stage.run(10 * second);
   stage.cluster().network.drop([](std::size_t from, std::size_t to, const wire::PeerMessage& one) {
-    return std::holds_alternative<wire::Push>(one) || (from == 2 && to == 1);
+    return to == 1 && (from == 2 || std::holds_alternative<wire::Push>(one));
   });
   stage.heal();
   stage.run(20 * second);

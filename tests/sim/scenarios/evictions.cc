@@ -179,16 +179,20 @@ void set_meets_eviction(Stage& stage) {
   (void)stage.redis(1, "SET " + cached_key(0) + " " + cached_value() + " EX 1000");
   cache_keys(stage, 1, 1, 1);
   stage.settle();
-  hold_back_entries(stage, 1);
+  stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& one) {
+    return std::holds_alternative<wire::Push>(one);
+  });
   stage.set(1, cached_key(0), "lasting");
   set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
   stage.run(second);
   stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has evicted nothing");
   set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
-  drop_nothing(stage);
+  drop_entries(stage, 0, std::nullopt);  // so n1 cannot undo the eviction
   stage.run(5 * second);
-  stage.settle();
   stage.expect_value(0, cached_key(0), "lasting");
+  drop_nothing(stage);
+  stage.settle();
+  stage.expect_value(1, cached_key(0), "lasting");
 }
 
 void refill_meets_eviction(Stage& stage) {

@@ -341,10 +341,10 @@ bool PeerAdmission::admits_stranger(Link& link, const wire::Hello& hello, Now no
   const bool replaces_member = lists_address(members_.all(), link.dialed) ||
                                lists_address(members_.all(), address_of_sender(hello));
   const bool is_wiped = lists_other_node_at(hello, config_.peer_address, own_.node);
-  const bool is_asked = join_.has_joined() &&
-                        (!join_.is_used(link.dialed) || mutant("used_join_merges")) &&
-                        (!(replaces_member || is_wiped) || mutant("wiped_node_merges")) &&
-                        (std::ranges::count(config_.join, link.dialed) > 0 || replaces_member);
+  const bool is_asked = (join_.has_joined() && std::ranges::count(config_.join, link.dialed) > 0 &&
+                         (!join_.is_used(link.dialed) || mutant("used_join_merges")) &&
+                         !replaces_member && !is_wiped) ||
+                        (replaces_member && mutant("wiped_node_merges"));
   // A wiped node before 0.4.0 dials every member that it has heard of.
   const bool has_decided =
       !link.outbound && (hello.feature_level > wire::json_feature || !replaces_member);
