@@ -19,7 +19,7 @@ NO_MEMORY = ["abc", "-1k", "1.5gb", "5tb", "1 mb"]
 SLOW = [-1, 10**12]
 # Users, and rules that both servers show in the same way. None needs a password: the servers store them differently.
 USERS = ["anna", "bob"]
-RULES = [["on"], ["off"], ["nopass"], ["resetpass"], ["+get"], ["-get"], ["+config|get"], ["+@hash"], ["-@hash"], ["+select|0"], ["~a*"], ["%R~b*"],
+RULES = [["on"], ["off"], ["nopass"], ["resetpass"], ["+get"], ["-get"], ["+config|get"], ["+@hash"], ["-@hash"], ["+echo|a"], ["~a*"], ["%R~b*"],
          ["%W~b*"], ["resetkeys"], ["&news"], ["resetchannels"], ["clearselectors"], ["(+set ~c)"], ["(+set", "~d)"], ["sanitize-payload"], ["-@all"]]
 WRONG_RULES = [["+nosuch"], ["+@nosuch"], ["#12"], ["<none"], ["%X~a"], ["(+get"], ["+config|get|x"], ["?"]]
 NOBODY = "192.0.2.1:1"  # an address for documentation (RFC 5737)

@@ -102,7 +102,7 @@ bool change_user(Call& call, std::string_view name, std::span<const std::string>
         break;
       }
     }
-    if (known) {
+    if (known && std::ranges::none_of(rules, [](auto& rule) { return is_word(rule, "RESET"); })) {
       user.keep_database_limit(*known);
     }
     if (wanted.must_wait()) {
