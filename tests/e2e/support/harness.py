@@ -191,6 +191,7 @@ class Node:
         self.certificate = None  # of clients, if the node speaks TLS: a directory with ca.crt, tls.crt and tls.key
         self.process = None
         self.log_path = lab.path / f"{name}.log"
+        self.page_read_at = 0
 
     # -- life --
 
@@ -337,9 +338,16 @@ class Node:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as refusal:
             return refusal.code, refusal.read().decode()
+        finally:
+            self.page_read_at = time.monotonic()
+
+    def fresh_page(self, path):
+        """Like `http`. A node reuses the status behind its pages for a quarter of a second, so this waits until that has passed."""
+        time.sleep(max(0, self.page_read_at + 0.25 - time.monotonic()))
+        return self.http(path)
 
     def is_ready(self):
-        return self.http("/readyz")[0] == 200
+        return self.fresh_page("/readyz")[0] == 200
 
     def is_live(self):
         try:
@@ -349,7 +357,7 @@ class Node:
 
     def metrics(self):
         """'name{labels}' -> number"""
-        status, body = self.http("/metrics")
+        status, body = self.fresh_page("/metrics")
         check_equal(status, 200, "/metrics")
         lines = [line.rsplit(" ", 1) for line in body.splitlines() if line and not line.startswith("#")]
         found = {name: float(value) for name, value in lines}
