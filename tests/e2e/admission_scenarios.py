@@ -82,7 +82,9 @@ def scenario_empty_node_with_the_same_address(lab):
     """a new node that announces the address of the only member does not stop that member"""
     a = lab.node("a")
     a.ok("set", "price", "10")
-    lab.node("b", "--advertise", a.doors["peer"], join=[a])
+    b = lab.prepare("b", "--advertise", a.doors["peer"])
+    b.join = [a.doors["peer"].replace("127.0.0.1", "localhost")]
+    b.start()
     check_equal(a.ok("get", "price"), "10", "the price at a")
 
 

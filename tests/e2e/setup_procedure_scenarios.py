@@ -153,6 +153,7 @@ def scenario_import_and_go_back(lab):
             ask(a, "FLUSHALL")
             shell(lab, command, names)
             check_equal(ask(a, "EXISTS user:7"), [1], command)
-        (export,) = spans(section("Go back"))
-        shell(lab, export, {**names, "ADDRESS": source.address})
+        wait, export = spans(section("Go back"))
+        for command in wait, f"{cli} FLUSHALL", export:
+            shell(lab, command, {**names, "ADDRESS": source.address})
         check_equal(shell(lab, f"{cli} HGET user:7 name"), "Ann\n", "the exported hash")

@@ -352,7 +352,8 @@ void Object::remove_cells(CellKind first, CellKind last, const VersionVector& se
     tx_.for_each(
         key_, *std::exchange(next, std::nullopt), last,
         [&](const CellName& name, const CellValue& value) {
-          if ((bytes += sizeof name + name.subkey().size()) > batch_bytes && !names.empty()) {
+          bytes += sizeof name + name.subkey().size();
+          if (bytes > batch_bytes && !names.empty()) {
             next = name;
             return MemTable::Walk::stop;
           }

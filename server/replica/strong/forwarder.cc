@@ -269,9 +269,9 @@ void Forwarder::deliver(Now now) {
 
 void Forwarder::finish(Forwarded forwarded, Result result) {
   bytes_ -= forwarded.bytes;
-  if (forwarded.done) {
+  if (const Done done = std::move(forwarded.done)) {
     figures_.answered += result ? 1 : 0;
-    forwarded.done(std::move(result));
+    done(std::move(result));
   }
 }
 

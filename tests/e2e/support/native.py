@@ -8,7 +8,7 @@ import socket
 import struct
 
 CODES = {
-    "get": 1, "set": 2, "incr": 3, "del": 10, "exists": 11, "type": 12, "expire": 13, "set-add": 20, "set-rem": 21, "set-has": 22,
+    "get": 1, "set": 2, "incr": 3, "del": 10, "exists": 11, "type": 12, "expire": 13, "redis": 14, "set-add": 20, "set-rem": 21, "set-has": 22,
     "set-members": 23, "set-size": 24, "hset": 30, "hget": 31, "hdel": 32, "hgetall": 33, "hincr": 34,
     "hash-size": 35, "zset-add": 55, "list-push": 57, "scan": 60, "export": 61, "backup": 62, "conflicts": 72, "status": 80, "verify": 100,
 }
