@@ -349,20 +349,19 @@ void Object::remove_cells(CellKind first, CellKind last, const VersionVector& se
   for (std::optional<CellName> next = CellName::first_at(first); next && !tx_.error();) {
     std::vector<CellName> names;
     std::size_t bytes = 0;
-    tx_.for_each(
-        key_, *std::exchange(next, std::nullopt), last,
-        [&](const CellName& name, const CellValue& value) {
-          bytes += sizeof name + name.subkey().size();
-          if (bytes > batch_bytes && !names.empty()) {
-            next = name;
-            return MemTable::Walk::stop;
-          }
-          const auto* const dotted = std::get_if<DottedCell>(&value);
-          if (dotted == nullptr || std::ranges::any_of(dotted->siblings(), is_seen)) {
-            names.push_back(name);
-          }
-          return MemTable::Walk::on;
-        });
+    tx_.for_each(key_, *std::exchange(next, std::nullopt), last,
+                 [&](const CellName& name, const CellValue& value) {
+                   bytes += sizeof name + name.subkey().size();
+                   if (bytes > batch_bytes && !names.empty()) {
+                     next = name;
+                     return MemTable::Walk::stop;
+                   }
+                   const auto* const dotted = std::get_if<DottedCell>(&value);
+                   if (dotted == nullptr || std::ranges::any_of(dotted->siblings(), is_seen)) {
+                     names.push_back(name);
+                   }
+                   return MemTable::Walk::on;
+                 });
     for (CellName& name : names) {
       is_totals(name.kind()) ? tx_.reset({key_, std::move(name)})
                              : tx_.remove({key_, std::move(name)});
