@@ -30,7 +30,7 @@ struct ClusterChanges {
 // True, too, if this user may not scan: a cluster that has such a user is in use.
 [[nodiscard]] Result<bool> has_keys(NodeQueries& node);
 
-// What a shard has in place of a user or library of the backup.
+// The state of a user or library at a shard, compared with the backup.
 enum class FieldState : std::uint8_t {
   same,
   missing,
