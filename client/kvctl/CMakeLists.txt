@@ -136,6 +136,7 @@ starling_library(starling_cli
     migrate/export/export_file.cc
     migrate/export/export_pages.cc
     migrate/export/export_redis.cc
+    migrate/export/exported_ids.cc
     migrate/export/redis_target.cc
     feed/mirror/adoption.cc
     feed/mqtt/broker.cc

@@ -2,8 +2,10 @@
 #pragma once
 
 #include <algorithm>
+#include <cstddef>
 #include <iterator>
 #include <optional>
+#include <utility>
 #include <vector>
 
 #include "crdt/types/stream.h"
@@ -19,23 +21,28 @@ class CopiedIds {
   // For a later part of a stream. `first_free` is that of the part before.
   explicit CopiedIds(const StreamId& first_free) : first_free_(first_free) {}
 
-  // Calls `visit` with the new ID of each entry of the cell, and the entry. Cells come in order.
-  template <typename Visit>
-  void add(const StreamId& id, const DottedCell& cell, const Visit& visit) {
+  // Takes the next `count` entries, which share this ID. Returns the new ID of the first one.
+  StreamId add(const StreamId& id, std::size_t count) {
     first_free_ = std::max(first_free_, id);
     Move move{id, first_free_, id};
-    for (const StreamEntry& entry : stream_entries(cell)) {
-      move.last = first_free_;
-      visit(move.last, entry);
-      first_free_ = next_stream_id(first_free_).value_or(last_stream_id);
+    for (; count > 0; --count) {
+      move.last = std::exchange(first_free_, after(first_free_));
     }
     if (move.last != id) {
       moves_.push_back(move);
     }
+    return move.first;
   }
-  void add(const StreamId& id, const DottedCell& cell) {
-    add(id, cell, [](const StreamId&, const StreamEntry&) {});
+  // Calls `visit` with the new ID of each entry of the cell, and the entry. Cells come in order.
+  template <typename Visit>
+  void add(const StreamId& id, const DottedCell& cell, const Visit& visit) {
+    const auto entries = stream_entries(cell);
+    StreamId next = add(id, entries.size());
+    for (const StreamEntry& entry : entries) {
+      visit(std::exchange(next, after(next)), entry);
+    }
   }
+  void add(const StreamId& id, const DottedCell& cell) { add(id, stream_entries(cell).size()); }
   [[nodiscard]] StreamId first_free() const { return first_free_; }
 
   // The last delivered ID of the copy of a group that has delivered the entries up to `id`.
@@ -53,7 +60,7 @@ class CopiedIds {
     }
     std::vector ids{move->first};
     while (ids.back() < move->last) {
-      ids.push_back(next_stream_id(ids.back()).value_or(last_stream_id));
+      ids.push_back(after(ids.back()));
     }
     return ids;
   }
@@ -65,6 +72,10 @@ class CopiedIds {
   }
 
  private:
+  [[nodiscard]] static StreamId after(const StreamId& id) {
+    return next_stream_id(id).value_or(last_stream_id);
+  }
+
   struct Move {
     StreamId original;
     StreamId first;  // of its entries in the copy

@@ -257,6 +257,31 @@ def scenario_guards_of_an_export(lab):
                 eventually(lambda: "warning: a cannot reach b" in a.kvctl("export", *target).stderr, f"the warning for {target}")
 
 
+def scenario_groups_follow_renumbered_entries(lab):
+    """export --to-redis gives entries that share an ID new ones, and each job stays pending, acknowledged or undelivered"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    here = client(a.doors["resp"])
+    for i in range(1, 100):  # so that a page of 100 ends between the two entries
+        here.xadd("jobs", {"job": "done"}, id=f"1-{i}")
+    a.wait_converged()
+    with cut_off(a):
+        for node in a, b:
+            client(node.doors["resp"]).xadd("jobs", {"job": node.name}, id="6-0")
+    a.wait_converged()
+    here.xadd("jobs", {"job": "done"}, id="6-1")
+    here.xgroup_create("jobs", "workers", "0")
+    here.xreadgroup("workers", "one", {"jobs": ">"})
+    here.xack("jobs", "workers", "6-1", *[f"1-{i}" for i in range(1, 100)])
+    here.xadd("jobs", {"job": "new"}, id="6-2")
+    with source() as redis:
+        said = a.kvctl("export", "--to-redis", redis.address)
+        check_equal((said.returncode, said.stderr.count("left out")), (0, 0), said.stderr)
+        for start, jobs in ("0", [b"a", b"b"]), (">", [b"new"]):
+            [[_, entries]] = redis.client.xreadgroup("workers", "one", {"jobs": start})
+            check_equal(sorted(fields[b"job"] for _, fields in entries), jobs, f"the jobs from {start}")
+
+
 def scenario_consumer_groups_go_back(lab):
     """export --to-redis copies the groups of a stream, their places and their pending entries"""
     need_redis_py()

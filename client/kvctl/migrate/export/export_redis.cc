@@ -14,6 +14,7 @@
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/migrate/export/export_pages.h"
+#include "client/kvctl/migrate/export/exported_ids.h"
 #include "client/kvctl/migrate/export/redis_target.h"
 #include "client/kvctl/migrate/import/text/ndjson.h"
 #include "client/kvctl/migrate/load/function_libraries.h"
@@ -54,7 +55,7 @@ class StreamStates {
                                                  .key_done = {}});
     TRY(source.read_state_of_stream(key));
     refusals_.add(source.left_out());
-    return commands;
+    return with_exported_ids(*node_redis_, key, std::move(commands));
   }
 
   // The parts of streams that the node has not shown to this user.
