@@ -56,7 +56,6 @@ void ChangeList::add(const Op& op, bool names_ttl) {
     }
     return;
   }
-  const bool is_of_group = cell.kind() == CellKind::stream_state && !cell.subkey().empty();
   if (contents_.whole_keys.contains(key)) {
     return;
   }
@@ -72,8 +71,8 @@ void ChangeList::add(const Op& op, bool names_ttl) {
   } else if (type == ObjectType::none || !object.holds_only(type)) {
     add_whole(object);  // beside another type, any op may change which one is visible (R4.5)
   } else if (cell.kind() == CellKind::header || cell.kind() == CellKind::stream_state) {
-    // Only a stream exists without elements.
-    if (type == ObjectType::stream && !is_of_group && object.size(type) == 0) {
+    // Only a stream exists without elements. A group that survives its delete brings it back.
+    if (type == ObjectType::stream && object.size(type) == 0) {
       add_whole(object);
     }
   } else if (contents_.elements.emplace(key, cell.subkey()).second) {

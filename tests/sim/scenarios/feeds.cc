@@ -72,6 +72,20 @@ void reader_meets_state_transfer(Stage& stage) {
   expect_resets(stage, reader, 1);
 }
 
+void group_revives_stream(Stage& stage) {
+  FeedReader reader = begin_reading(stage, 2);
+  (void)stage.redis(0, "XADD jobs 1-1 job one");
+  stage.settle();
+  stage.isolate(1);
+  (void)stage.redis(1, "XGROUP CREATE jobs workers 0");
+  (void)stage.redis(0, "DEL jobs");
+  reader.check_copy(0);
+  stage.heal();
+  stage.settle();
+  stage.expect_redis(0, "EXISTS jobs", wire::Result(std::int64_t{1}));
+  reader.check_copy(0);
+}
+
 void reader_saw_lost_write(Stage& stage) {
   FeedReader reader = begin_reading(stage, 2);
   stage.set(0, "k", "kept");
@@ -179,6 +193,8 @@ constexpr std::array of_feeds{
              pages_of_two_nodes},
     Scenario{"reader_meets_state_transfer", "a cursor from before a state transfer expires",
              reader_meets_state_transfer},
+    Scenario{"group_revives_stream", "the feed tells of a deleted stream that a new group keeps",
+             group_revives_stream},
     Scenario{"reader_saw_lost_write",
              "a cursor expires if a power cut destroys a value it has seen", reader_saw_lost_write},
     Scenario{"reader_saw_lost_process",
