@@ -397,7 +397,10 @@ bool Cluster::talk(Node& node, const Effects& effects) {
     }
   }
   for (const auto& one : effects.dials) {
-    network.dial(node.index, find(one.address), one.dial);
+    const std::size_t to = find(one.address);
+    const bool is_refused = separates_empty_nodes && to < size() && to != node.index && up(to) &&
+                            !nodes_[to]->replica->has_joined() && !node.replica->has_joined();
+    network.dial(node.index, is_refused ? size() : to, one.dial);
   }
   for (const auto& one : effects.closes) {
     network.close(node.index, one.connection);

@@ -109,6 +109,9 @@ class Cluster final : private Endpoints {
   std::uint64_t checkpoint_max_us = 100 * ms;
   // How Redis commands run cooperatively at nodes that start from now on; empty: they do not.
   std::optional<InTurns> in_turns;
+  // Two empty nodes that reach no member with data begin a cluster of their own, which is a known
+  // risk. If this is set, nodes that have not joined cannot dial each other.
+  bool separates_empty_nodes = false;
 
   // The time by which a running node takes keys as expired.
   [[nodiscard]] ExpiryTime expiry(std::size_t node) const {

@@ -321,6 +321,7 @@ void Faults::wipe_disk() {
   const std::uint64_t id = cluster_.view(node).node;
   cluster_.kill(node);
   cluster_.wipe(node);
+  cluster_.separates_empty_nodes = true;
   forget(id);
 }
 

@@ -299,6 +299,7 @@ void Operator::save(std::size_t node, std::uint64_t id) {
 void Operator::replace(std::size_t node, std::uint64_t id) {
   cluster_.kill(node);
   cluster_.wipe(node);
+  cluster_.separates_empty_nodes = true;
   cluster_.start(node);
   forget_everywhere(id, [this, node] { wait_until_well(node); });
 }
