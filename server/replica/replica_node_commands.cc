@@ -143,7 +143,7 @@ bool begins_backup(const wire::Command& command) {
 // restart, and reuses the lost op numbers.
 void write_backup_marker(Group& group, const Replicator& replicator, Now now) {
   const strong::Settings* const settings = group.strong().settings();
-  if (settings == nullptr || group.full() || !group.has_room_to_grow(0) ||
+  if (settings == nullptr || group.full() || !group.has_room_to_delete(0) ||
       !group.locks().allows(internal_db, scripts_key, KeyLocks::Use::write)) {
     return;
   }
