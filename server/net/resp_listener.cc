@@ -128,7 +128,7 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   [[nodiscard]] bool waits() const { return session_.blocked().shows_as_blocked(); }
   // True while a writing command still runs for a client that has disconnected.
   [[nodiscard]] bool works() const { return session_.runs_long_command(); }
-  [[nodiscard]] bool writes() const { return session_.has_unfinished_write(); }
+  [[nodiscard]] bool has_unfinished_write() const { return session_.has_unfinished_write(); }
   // True while the client takes in a large reply, which may have the only copy of a popped job.
   [[nodiscard]] bool is_sending() {
     constexpr std::uint64_t max_pause_us = 2'000'000;
@@ -448,12 +448,12 @@ bool RespListener::empty() const {
          });
 }
 
-bool RespListener::writes() const {
-  const auto writes = [](const auto& connection) { return connection->writes(); };
-  const auto works = [&](const auto& one) {
-    return writes(one.second) || one.second->is_sending();
+bool RespListener::owes_replies() {
+  const auto owes = [](const auto& one) {
+    return one.second->has_unfinished_write() || one.second->is_sending();
   };
-  return std::ranges::any_of(connections_, works) || std::ranges::any_of(graveyard_, writes);
+  return std::ranges::any_of(connections_, owes) ||
+         std::ranges::any_of(graveyard_, &RespConnection::has_unfinished_write);
 }
 
 std::uint64_t RespListener::waiting() const {

@@ -59,7 +59,7 @@ class RespListener {
   [[nodiscard]] bool empty() const;
   // True if a stop now would keep only a part of a long command's writes, or lose an element that
   // the leader of strong keys has taken for a client, or truncate a reply that a client is reading.
-  [[nodiscard]] bool writes() const;
+  [[nodiscard]] bool owes_replies();
   [[nodiscard]] resp::Server& server() { return server_; }
   // Counts the clients whose command waits for something. Takes time linear in the number of
   // clients.

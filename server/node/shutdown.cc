@@ -70,11 +70,11 @@ void Shutdown::await_listeners() {
       return;
     }
     const auto elapsed = std::chrono::steady_clock::now() - *begun_;
-    const bool writes = listeners_.redis().writes() && elapsed < write_timeout;
-    if (writes) {
+    const bool waits = listeners_.redis().owes_replies() && elapsed < write_timeout;
+    if (waits) {
       ::alarm(shutdown_limit_seconds);  // a running write restarts the time limit
     }
-    if (listeners_.empty() || (elapsed > drain_timeout && !writes)) {
+    if (listeners_.empty() || (elapsed > drain_timeout && !waits)) {
       context_.stop();
     } else {
       await_listeners();

@@ -151,11 +151,9 @@ Result<bool> ClusterData::admit(const ObjectRecord& record, const std::string& n
   return true;
 }
 
-// Only the other shards know what has changed since the backup of a lost shard. Each shard salts
-// passwords differently, so a user with a password counts as changed. The user `default` comes back
-// anyway, because it would otherwise have no password at all.
-Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const std::string& name) {
-  const bool is_user = record.key == users_key;
+// Compares each value of the field with the other shards, up to the first that has changed.
+Result<ShardDifference> ClusterData::difference_to_shards(const ObjectRecord& record,
+                                                          const std::string& name) {
   ShardDifference found;
   for (std::size_t i = 0; i < record.items.size() && found.state != FieldState::changed;
        i += items_per_field) {
@@ -163,6 +161,15 @@ Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const 
       found = TRY(find_change_(single_field(record, i)));
     }
   }
+  return found;
+}
+
+// Only the other shards know what has changed since the backup of a lost shard. Each shard salts
+// passwords differently, so a user with a password counts as changed. The user `default` comes back
+// anyway, because it would otherwise have no password at all.
+Result<bool> ClusterData::admit_beside_shards(const ObjectRecord& record, const std::string& name) {
+  const bool is_user = record.key == users_key;
+  const ShardDifference found = TRY(difference_to_shards(record, name));
   const std::string& shard = found.shard;
   // A deleted library leaves no marker, so that shard may also never have had it.
   if (found.state == FieldState::missing && !is_user) {

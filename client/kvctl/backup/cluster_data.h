@@ -69,6 +69,8 @@ class ClusterData {
  private:
   [[nodiscard]] Result<std::set<std::string_view>> missing_fields(const ObjectRecord& record);
   [[nodiscard]] Result<void> compare_record(const ObjectRecord& record);
+  [[nodiscard]] Result<ShardDifference> difference_to_shards(const ObjectRecord& record,
+                                                             const std::string& name);
   // These return true if the field is to be restored.
   [[nodiscard]] Result<bool> admit(const ObjectRecord& record, const std::string& name);
   [[nodiscard]] Result<bool> admit_beside_shards(const ObjectRecord& record,

@@ -48,7 +48,8 @@ class Dialer {
   // The address has led to this node itself, and is not dialled again.
   void note_own_address(const std::string& address);
   void note_reached_member(const std::string& address, std::uint64_t node);
-  [[nodiscard]] bool has_led_to_member(const std::string& address) const {
+  // True if the address has led to a member, or to this node itself.
+  [[nodiscard]] bool has_led_to_cluster(const std::string& address) const {
     return led_to_members_.contains(address) || own_addresses_.contains(address);
   }
   // True if an attempt to connect to the member has failed at that time or later.

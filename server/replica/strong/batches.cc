@@ -161,16 +161,21 @@ void Batches::answer(const Caller& caller, strong::Answer answer) {
   open_->answer_bytes += bytes;
   if (caller.may_write && held.answer->outcome == Outcome::done && !mutant("no_receipts")) {
     strong::Receipt& receipt = open_->mark.receipts.emplace_back(caller.process, caller.number);
-    // Only this node would have the element of a try, so its answer is recorded at any size.
-    if (caller.is_try && !caller.leaves_copy && !mutant("large_job_not_in_receipt")
-            ? open_->transaction.bytes() + open_->mark_bytes + bytes <= max_batch_bytes
-            : bytes <= max_receipt_bytes && open_->mark_bytes < full_batch_bytes) {
+    if (receipt_takes_answer(caller, bytes)) {
       // A job must also reach a caller that can no longer apply entries.
       receipt.answer = caller.is_try ? held.answer : std::exchange(held.answer, std::nullopt);
       open_->mark_bytes += bytes;
     }
   }
   open_->outputs.answers.push_back(std::move(held));
+}
+
+// Only this node would have the element of a try, so its answer is recorded at any size.
+bool Batches::receipt_takes_answer(const Caller& caller, std::size_t bytes) const {
+  if (caller.is_try && !caller.leaves_copy && !mutant("large_job_not_in_receipt")) {
+    return open_->transaction.bytes() + open_->mark_bytes + bytes <= max_batch_bytes;
+  }
+  return bytes <= max_receipt_bytes && open_->mark_bytes < full_batch_bytes;
 }
 
 void Batches::send(const Caller& caller, strong::Answer answer) {

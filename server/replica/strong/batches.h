@@ -137,6 +137,7 @@ class Batches {
   bool propose(Now now);
   void settle(Now now);
   void abandon(const Outputs& outputs, strong::Answer::Outcome outcome);
+  [[nodiscard]] bool receipt_takes_answer(const Caller& caller, std::size_t bytes) const;
   void send(const Caller& caller, strong::Answer answer);
 
   Group& group_;

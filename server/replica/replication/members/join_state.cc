@@ -101,7 +101,7 @@ std::optional<std::string> JoinState::update(Now now) {
 void JoinState::note_used_addresses() {
   for (const std::string& address : config_.join) {
     if (!is_used(address) &&
-        (dialer_.has_led_to_member(address) ||
+        (dialer_.has_led_to_cluster(address) ||
          std::ranges::count(members_.all(), address, &wire::Member::peer_address) > 0)) {
       used_.push_back(hash_of_address(address));
       save();
