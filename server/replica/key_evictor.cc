@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
-#include <span>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -47,6 +46,7 @@ void KeyEvictor::run_with_bound(Now now) {
   const bool has_delayed = delays_writes();
   elect(now);
   share_uses(now);
+  forget_removed_ttls(now);
   may_delay_ = false;
   if (size_.is_on() && !readiness_.cannot_serve()) {
     size_.advance(group_.deadline_clocks().now_ms(now));
@@ -129,6 +129,18 @@ void KeyEvictor::share_uses(Now now) {
   const DataBound own = since_ms_ != 0 ? config_.data_bound : DataBound();
   replicator_.usage().share({own.max_bytes, std::to_underlying(own.policy), since_ms_},
                             mutant("uses_not_reported") ? std::string() : report);
+}
+
+// Once a delete is stable, every eviction that has not seen it has arrived.
+void KeyEvictor::forget_removed_ttls(Now now) {
+  constexpr std::uint64_t interval_us = 100'000;
+  RemovedTtls& removed = group_.evictions().removed_ttls();
+  if (!removed.empty() && now.monotonic_us >= forget_due_us_) {
+    forget_due_us_ = now.monotonic_us + interval_us;
+    removed.forget_stable(
+        mutant("removed_ttl_forgotten") ? group_.applied() : replicator_.progress().stable(),
+        group_.applied());
+  }
 }
 
 // The evictor may be frozen, or have a full disk. It is late until its next eviction.
@@ -310,33 +322,6 @@ StoreResult<void> KeyEvictor::evict_victims(Now now) {
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   return {};
-}
-
-// Removes the deadlines of evictions that have hit a key without a TTL (R12.2). The members get
-// this entry before the report that allows them to delete the key.
-void KeyEvictor::remove_wrong_deadlines(Now now) {
-  constexpr std::size_t keys_per_entry = 100;
-  std::vector<ObjectKey>& keys = group_.evictions().wrongly_evicted();
-  const auto is_locked = [&](const ObjectKey& key) {
-    return !group_.locks().allows(key.db, key.key, KeyLocks::Use::write);
-  };
-  std::size_t free_keys = std::ranges::partition(keys, is_locked).size();
-  while (free_keys > 0 && !readiness_.cannot_serve() && !group_.admission().is_paused()) {
-    const std::size_t count = std::min(free_keys, keys_per_entry);
-    const auto undo = [&](Transaction& transaction) {
-      for (const ObjectKey& key : std::span(keys).last(count)) {
-        if (transaction.is_evicted(key)) {
-          transaction.remove({key, {CellKind::deadline, {}}});
-        }
-      }
-    };
-    const auto ran = group_.run(undo, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
-    if (!ran) {
-      pending_.report(Severity::error, "evictions could not be undone: " + ran.error().message);
-    }
-    keys.resize(keys.size() - count);
-    free_keys -= count;
-  }
 }
 
 // Beyond the limit the members together may add half as much as is evicted. So writes go on while a

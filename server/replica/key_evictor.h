@@ -41,13 +41,6 @@ class KeyEvictor {
     }
   }
 
-  // Call this after entries of peers were applied, and before a client's write can meet their keys.
-  void undo_wrong_evictions(Now now) {
-    if (!group_.evictions().wrongly_evicted().empty()) [[unlikely]] {
-      remove_wrong_deadlines(now);
-    }
-  }
-
   // True if the data exceeds the bound and no key can be evicted: writes that add are refused.
   [[nodiscard]] bool is_full() const {
     return size_.is_on() && exceeds_bound() && !has_evictable_keys();
@@ -85,6 +78,7 @@ class KeyEvictor {
   void elect(Now now);
   void adopt(const DataBound& bound);
   void share_uses(Now now);
+  void forget_removed_ttls(Now now);
   void watch_evictor(Now now);
   [[nodiscard]] bool can_evict(Now now);
   void work(bool evicts, Now now);
@@ -94,7 +88,6 @@ class KeyEvictor {
   [[nodiscard]] std::uint64_t rank_of(const MeasuredKey& key);
   [[nodiscard]] bool is_still_evictable(Transaction& transaction, const ObjectKey& key);
   [[nodiscard]] StoreResult<void> evict_victims(Now now);
-  void remove_wrong_deadlines(Now now);
   void allow_writes();
 
   const Config& config_;
@@ -115,6 +108,7 @@ class KeyEvictor {
   std::uint64_t own_is_known_us_ = 0;  // by then the members have heard them
   bool has_met_members_ = false;
   std::uint64_t report_due_us_ = 0;
+  std::uint64_t forget_due_us_ = 0;
   std::uint64_t peer_evictions_ = 0;   // as last seen
   std::uint64_t evictor_seen_us_ = 0;  // the last time that it evicted, or had no need to
   bool is_evictor_late_ = false;

@@ -66,7 +66,6 @@ class Replica::Impl {
       on(std::move(one), now);
     };
     std::visit(pass_on, input);
-    evictor_.undo_wrong_evictions(now);
     traced_writes_.look(now);
   }
 

@@ -67,6 +67,8 @@ constexpr auto all = std::to_array<Mutant>({
            "set_meets_eviction", 0},
     Mutant{"refilled_key_evicted", "an eviction takes a key that was deleted and set without a TTL",
            "refill_meets_eviction", 0},
+    Mutant{"removed_ttl_forgotten", "a node forgets a deleted TTL before the members know of that",
+           "refill_meets_eviction", 0},
     Mutant{"hidden_keys_end_all_waits", "expiry stops waiting for a member after many evictions",
            "cache_is_renewed_beyond_a_cut", 0},
     Mutant{"value_outlives_eviction", "a late write brings an evicted key back without its TTL",

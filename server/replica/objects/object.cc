@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "crdt/deadline.h"
+#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "server/replica/objects/types/remove_wins.h"
 
@@ -152,7 +153,21 @@ void Object::kill_expired() {
   }
 }
 
+// Only a PERSIST wins over the deadline of a concurrent eviction (R12.2).
+bool Object::new_value_needs_persist() {
+  return tx_.may_race_volatile_eviction() && key_.db != internal_db &&
+         (has_deadline_cell_ || (tx_.may_have_lost_ttl(key_) && !mutant("refilled_key_evicted")));
+}
+
 void Object::create(ObjectType type) {
+  const bool persists = !exists() && new_value_needs_persist();
+  add_type(type);
+  if (persists) {
+    expire_at(never_expires);
+  }
+}
+
+void Object::add_type(ObjectType type) {
   if (type == ObjectType::string && is_bitmap()) {
     clear_for(type, Ttl::keep);
     return;
@@ -276,16 +291,15 @@ bool Object::is_in_the_way_of(ObjectType type) const {
 }
 
 void Object::clear_for(ObjectType type, Ttl ttl) {
-  const bool was_expired = expired_;
-  kill_expired();
   const bool is_replaced = is_in_the_way_of(type);
   if (is_replaced && ttl == Ttl::keep) {
     tx_.together([&] { replace_keeping_ttl(type, [] {}); });
     return;
   }
-  // Only a PERSIST wins over the deadline of a concurrent eviction (R12.2).
-  const bool persists = ttl == Ttl::clear && (was_expired || (has_deadline_cell_ && exists())) &&
-                        tx_.may_race_volatile_eviction() && !mutant("set_loses_to_eviction");
+  const bool is_new = is_replaced || !exists();
+  const bool persists = (is_new ? ttl != Ttl::replace : ttl == Ttl::clear && has_deadline_cell_) &&
+                        new_value_needs_persist() && !mutant("set_loses_to_eviction");
+  kill_expired();
   if (is_replaced) {
     erase_at_once();
   } else if (ttl == Ttl::clear && has_deadline_cell_ && !persists) {
@@ -293,8 +307,8 @@ void Object::clear_for(ObjectType type, Ttl ttl) {
     has_deadline_cell_ = false;
     deadline_.reset();
   }
-  create(type);
-  if (persists && (was_expired || is_replaced || deadline_)) {
+  add_type(type);
+  if (persists && (deadline_ || !has_deadline_cell_)) {
     expire_at(never_expires);
   }
 }
@@ -315,7 +329,8 @@ void Object::replace_keeping_ttl(ObjectType type, const std::function<void()>& w
       erase_at_once();
     }
     tx_.keep_in_one_entry([&] {
-      create(type);  // first the value: a deadline without a value is no key
+      // First the value: a deadline without a value is no key.
+      is_replaced ? add_type(type) : create(type);
       if (is_replaced && deadline) {
         expire_at(*deadline);
       }

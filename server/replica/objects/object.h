@@ -137,6 +137,8 @@ class Object {
   void kill();
   [[nodiscard]] bool counters_exceed(std::size_t max_bytes) const;
   [[nodiscard]] bool has_many_cells() const;
+  [[nodiscard]] bool new_value_needs_persist();
+  void add_type(ObjectType type);  // `create` without a PERSIST
   // True if a new value of this type does not replace all old cells by itself.
   [[nodiscard]] bool is_in_the_way_of(ObjectType type) const;
   void remove_cells(CellKind first, CellKind last, const VersionVector& seen);

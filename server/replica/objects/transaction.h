@@ -21,6 +21,7 @@
 #include "server/replica/objects/key_uses.h"
 #include "server/replica/objects/overlay.h"
 #include "server/replica/objects/pending_ops.h"
+#include "server/replica/objects/removed_ttls.h"
 #include "server/replica/objects/types/score_order.h"
 
 namespace starling::replica {
@@ -66,8 +67,8 @@ struct TransactionContext {
   GroupStarts* group_starts =
       nullptr;  // where reads of consumer groups start; null: at the first entry
   const EvictionMarks* eviction_marks = nullptr;
-  bool is_policy_volatile = false;  // the eviction policy removes only keys with a TTL
-  bool is_single_node = false;      // the cluster has no other member
+  const RemovedTtls* removed_ttls = nullptr;  // null unless the eviction policy is volatile
+  bool is_single_node = false;                // the cluster has no other member
 };
 
 // A transaction collects ops, and keeps the changed cells in an overlay over the memtable. Each op
@@ -191,7 +192,11 @@ class Transaction {
   }
   // True if another member may be evicting a key only because it has a TTL.
   [[nodiscard]] bool may_race_volatile_eviction() const {
-    return context_.is_policy_volatile && !alone();
+    return context_.removed_ttls != nullptr && !alone();
+  }
+  // True if such a member may still see a TTL at this key, which this node has deleted.
+  [[nodiscard]] bool may_have_lost_ttl(const ObjectKey& key) {
+    return has_changed(key) || context_.removed_ttls->may_contain(hash_key(key));
   }
   // Adds the size of an evicted key. This marks the kills and deadlines of the entry as evictions.
   void count_evicted(std::uint64_t bytes) { evicted_bytes_ += bytes; }

@@ -183,14 +183,14 @@ const OriginStream& Group::stream_of(const Origin& origin) const {
 
 Transaction Group::begin_transaction(const Origin& origin, std::uint64_t unix_ms,
                                      std::int64_t expiry_ms) {
-  Transaction transaction(state_.memtable, origin, stream_of(origin).n + 1, clock_.next(unix_ms),
-                          expiry_ms,
-                          {.applied = &state_.applied,
-                           .feature_rules = &feature_rules_,
-                           .group_starts = &observers_.group_starts(),
-                           .eviction_marks = &evictions_.marks(),
-                           .is_policy_volatile = is_volatile(evictions_.policy()),
-                           .is_single_node = is_single_node_});
+  Transaction transaction(
+      state_.memtable, origin, stream_of(origin).n + 1, clock_.next(unix_ms), expiry_ms,
+      {.applied = &state_.applied,
+       .feature_rules = &feature_rules_,
+       .group_starts = &observers_.group_starts(),
+       .eviction_marks = &evictions_.marks(),
+       .removed_ttls = is_volatile(evictions_.policy()) ? &evictions_.removed_ttls() : nullptr,
+       .is_single_node = is_single_node_});
   transaction.reuse(own_entry_.ops);
   return transaction;
 }

@@ -6,6 +6,7 @@
 
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/stage.h"
+#include "tests/sim/scenarios/state_transfers.h"
 #include "tests/sim/scenarios/strong_stage.h"
 
 namespace starling::sim {
@@ -187,7 +188,7 @@ void set_meets_eviction(Stage& stage) {
   stage.run(second);
   stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has evicted nothing");
   set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
-  drop_entries(stage, 0, std::nullopt);  // so n1 cannot undo the eviction
+  drop_entries(stage, 0, std::nullopt);
   stage.run(5 * second);
   stage.expect_value(0, cached_key(0), "lasting");
   drop_nothing(stage);
@@ -195,23 +196,75 @@ void set_meets_eviction(Stage& stage) {
   stage.expect_value(1, cached_key(0), "lasting");
 }
 
-void refill_meets_eviction(Stage& stage) {
+// Two members have the key `token` with a TTL, and one key without. Then n1 is isolated.
+void isolate_with_token(Stage& stage) {
   stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
   start_cache(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
-  (void)stage.redis(1, "SET " + cached_key(0) + " " + cached_value() + " EX 1000");
+  (void)stage.redis(1, "SET token " + cached_value() + " EX 1000");
   cache_keys(stage, 1, 1, 1);
-  stage.settle();
-  hold_back_entries(stage, 1);
-  (void)stage.redis(1, "DEL " + cached_key(0));
-  stage.set(1, cached_key(0), "lasting");
+  stage.run(10 * second);
+  stage.isolate(1);
+}
+
+void evict_token(Stage& stage) {
   set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
-  stage.run(second);
-  stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has evicted nothing");
+  stage.run(5 * second);
+  stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has not evicted one key");
   set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
-  drop_nothing(stage);
+}
+
+void expect_lasting_token(Stage& stage) {
+  stage.heal();
   stage.run(5 * second);
   stage.settle();
-  stage.expect_value(0, cached_key(0), "lasting");
+  for (NodeIndex node = 0; node < 2; ++node) {
+    stage.expect_redis(node, "PEXPIRETIME token", wire::Result(std::int64_t{-1}));
+  }
+}
+
+void refill_meets_eviction(Stage& stage) {
+  isolate_with_token(stage);
+  (void)stage.redis(1, "DEL token");
+  stage.run(5 * second);
+  (void)stage.redis(1, "RPUSH token lasting");
+  evict_token(stage);
+  expect_lasting_token(stage);
+}
+
+void flush_meets_eviction(Stage& stage) {
+  isolate_with_token(stage);
+  (void)stage.redis(1, "FLUSHALL");
+  (void)stage.redis(1, "INCR token");
+  evict_token(stage);
+  expect_lasting_token(stage);
+}
+
+void refill_in_one_entry_is_transferred(Stage& stage) {
+  isolate_with_token(stage);
+  (void)stage.redis(1, 1, {"DEL token", "SET token lasting"});
+  evict_token(stage);
+  for (NodeIndex node = 0; node < 2; ++node) {
+    stage.cluster().replica(node).change(
+        {.log_budget_bytes = 0, .data_bound = room_for(50, EvictionPolicy::volatile_lru)});
+    cut_log(stage, node);
+  }
+  expect_lasting_token(stage);
+  expect_taken_over(stage, 1);
+}
+
+void ttl_meets_late_refill(Stage& stage) {
+  isolate_with_token(stage);
+  (void)stage.redis(1, "DEL token");
+  stage.heal();
+  stage.run(20 * second);
+  stage.isolate(1);
+  (void)stage.redis(1, "HSET token user ann");
+  (void)stage.redis(0, "HSET token user bob");
+  (void)stage.redis(0, "PEXPIRE token 1000");
+  stage.heal();
+  stage.run(10 * second);
+  stage.settle();
+  stage.expect_redis(1, "EXISTS token", wire::Result(std::int64_t{0}));
 }
 
 // The delete at n1 has not seen the TTL that the eviction replaces.
@@ -333,6 +386,14 @@ constexpr std::array of_evictions{
     Scenario{"refill_meets_eviction",
              "under a volatile policy, a key that is deleted and set again survives its eviction",
              refill_meets_eviction},
+    Scenario{"flush_meets_eviction", "so does a key that is set again after a flush",
+             flush_meets_eviction},
+    Scenario{"refill_in_one_entry_is_transferred",
+             "so does a key that one transaction deletes and sets, even in a state transfer",
+             refill_in_one_entry_is_transferred},
+    Scenario{"ttl_meets_late_refill",
+             "once its delete is stable, a new key no longer wins over a concurrent TTL",
+             ttl_meets_late_refill},
     Scenario{"delete_meets_eviction", "a concurrent delete brings no evicted value back",
              delete_meets_eviction},
     Scenario{"cache_is_renewed_beyond_a_cut",

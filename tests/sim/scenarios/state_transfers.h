@@ -24,7 +24,7 @@ inline void cut_log(Stage& stage, NodeIndex node) {
 }
 
 inline void expect_taken_over(Stage& stage, NodeIndex node) {
-  stage.expect(stage.view(node).state_syncs > 0, "sim",
+  stage.expect(stage.cluster().up(node) && stage.view(node).state_syncs > 0, "sim",
                "n" + std::to_string(node) + " was healed by a log: this scenario proves nothing");
 }
 

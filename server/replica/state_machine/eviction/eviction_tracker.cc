@@ -36,6 +36,7 @@ void EvictionTracker::set_bound(const DataBound& bound) {
 void EvictionTracker::restart_measuring() {
   data_size_.restart();
   volatile_keys_ = VolatileKeys(is_volatile(policy_) ? memory_bytes_ / 8 : 0);
+  removed_ttls_.add_all_keys();
 }
 
 bool EvictionTracker::is_stored_and_not_evicted(const ObjectKey& key) {
@@ -64,15 +65,8 @@ std::vector<const ObjectKey*> EvictionTracker::evicted_by(const Entry& entry) {
 void EvictionTracker::note_evictions(const Entry& entry) {
   constexpr std::uint64_t max_evicted_bytes = std::uint64_t{1} << 40;  // no sum overflows
   std::vector<std::uint64_t> hashes;
-  const bool may_be_replaced = is_volatile(policy_) && state_.is_concurrent(entry);
   for (const ObjectKey* key : evicted_by(entry)) {
     volatile_keys_.erase(hashes.emplace_back(hash_key(*key)));
-    if (may_be_replaced && !mutant("refilled_key_evicted")) {
-      const auto deadline = state_.memtable.read(*key, {CellKind::deadline, {}});
-      if (deadline && std::get<DottedCell>(**deadline).empty()) {
-        wrongly_evicted_.push_back(*key);
-      }
-    }
   }
   marks_.add(entry);
   peer_evictions_ += entry.origin != state_.self ? 1 : 0;
@@ -115,10 +109,6 @@ void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
          (kind == CellKind::string_register && data_size_.large_key(key_hash) != nullptr))) {
       data_size_.note_new_key(*key, key_hash);
     }
-    if (is_first_write && is_volatile(policy_) && !marks_.empty() && state_.is_concurrent(entry) &&
-        has_lone_deadline(*key) && !mutant("refilled_key_evicted")) {
-      wrongly_evicted_.push_back(*key);
-    }
     data_size_.note(op, key_hash, is_first_write, entry.origin == state_.self);
     if (is_kill || is_deadline(kind)) {
       note_deadline(entry, op, key_hash);
@@ -139,12 +129,16 @@ void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
   }
 }
 
-// A concurrent delete leaves the deadline of an eviction without its value. Reads only memory.
-bool EvictionTracker::has_lone_deadline(const ObjectKey& key) {
-  const Cells cells = state_.memtable.in_memory(key);
-  const CellName deadline{CellKind::deadline, {}};
-  return cells.existence() == Presence::absent &&
-         cells.is_at(cells.lower_bound(deadline), deadline);
+// Reads only memory.
+bool EvictionTracker::may_have_ttl(const ObjectKey& key) {
+  if (!state_.memtable.in_memory(key).is_complete()) {
+    return true;
+  }
+  const auto cell = state_.memtable.read(key, {CellKind::deadline, {}});
+  return !cell ||
+         std::ranges::any_of(std::get<DottedCell>(**cell).siblings(), [](const Sibling& one) {
+           return decode_deadline(one.bytes) != never_expires;
+         });
 }
 
 // `op` sets or removes the deadline of its key or field.
@@ -157,6 +151,9 @@ void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint6
   data_size_.note_deadline(key_hash, op.key.cell.kind(), deadline);
   if (op.key.cell.kind() == CellKind::field_deadline) {
     return;
+  }
+  if (deadline == never_expires && is_volatile(policy_) && may_have_ttl(op.key.object)) {
+    removed_ttls_.add(key_hash);
   }
   if (deadline != never_expires && volatile_keys_.is_on() &&
       is_evictable(policy_, op.key.object, deadline)) {

@@ -8,6 +8,7 @@
 #include "server/replica/base/eviction_policy.h"
 #include "server/replica/objects/eviction_marks.h"
 #include "server/replica/objects/key_uses.h"
+#include "server/replica/objects/removed_ttls.h"
 #include "server/replica/state_machine/applied_state.h"
 #include "server/replica/state_machine/eviction/data_size.h"
 #include "server/replica/state_machine/eviction/volatile_keys.h"
@@ -43,14 +44,11 @@ class EvictionTracker {
   // True if the key is stored, and no eviction hides it.
   [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
 
-  // The keys that a client has deleted and filled again without a TTL, while a volatile policy
-  // evicted their old values. KeyEvictor takes them out.
-  [[nodiscard]] std::vector<ObjectKey>& wrongly_evicted() { return wrongly_evicted_; }
-
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
   [[nodiscard]] DataSize& data_size() { return data_size_; }
   [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
   [[nodiscard]] VolatileKeys& volatile_keys() { return volatile_keys_; }
+  [[nodiscard]] RemovedTtls& removed_ttls() { return removed_ttls_; }
   [[nodiscard]] const EvictionMarks& marks() const { return marks_; }
   // The number of keys that any member has evicted since the start.
   [[nodiscard]] std::uint64_t evicted_keys() const { return evicted_keys_; }
@@ -60,7 +58,7 @@ class EvictionTracker {
  private:
   void note_evictions(const Entry& entry);
   void note_sizes_and_uses(const Entry& entry);
-  [[nodiscard]] bool has_lone_deadline(const ObjectKey& key);
+  [[nodiscard]] bool may_have_ttl(const ObjectKey& key);
   void note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash);
 
   AppliedState& state_;
@@ -70,7 +68,7 @@ class EvictionTracker {
   KeyUses key_uses_;
   VolatileKeys volatile_keys_;
   EvictionMarks marks_;
-  std::vector<ObjectKey> wrongly_evicted_;
+  RemovedTtls removed_ttls_;
   std::uint64_t evicted_keys_ = 0;
   std::uint64_t peer_evictions_ = 0;
 };
