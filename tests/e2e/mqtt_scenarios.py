@@ -463,9 +463,14 @@ def scenario_a_broker_restart_is_reported(lab):
             check_contains(node.kvctl("doctor").stdout, "refuses the connection", "the last report")
 
 
+def save_state(broker):
+    broker.process.send_signal(signal.SIGUSR1)
+    eventually((broker.lab.path / "mosquitto.db").exists, "the broker saves its state")
+
+
 def scenario_a_broker_crash_undoes_no_message(lab):
     """a retained message from the last save of Mosquitto replaces no later one, whether or not the bridge restarts, too"""
-    node, saved = lab.node("a"), lab.path / "mosquitto.db"
+    node = lab.node("a")
     with Broker(lab, "allow_anonymous true", "persistence true", f"persistence_location {lab.path}/") as broker:
         broker.publish("sensors/door", b"closed", "-r")
         with broker.bridge(node, *INBOUND) as bridge:
@@ -473,8 +478,7 @@ def scenario_a_broker_crash_undoes_no_message(lab):
             await_stored(broker, node)
             broker.publish("sensors/later", b"1", "-q", "0")
             eventually(lambda: ask(node, "EXISTS", "in:sensors/later"), "the bridge has acknowledged the retained message")
-            broker.process.send_signal(signal.SIGUSR1)
-            eventually(saved.exists, "the broker saves its state")
+            save_state(broker)
             for crashes, value in enumerate([b"open", b"ajar"], 1):
                 broker.publish("sensors/door", value, "-r")
                 await_stored(broker, node)
@@ -492,6 +496,48 @@ def scenario_a_broker_crash_undoes_no_message(lab):
             broker.publish("sensors/door", b"locked", "-r", "-q", "0")
             bridge.start()
             eventually(lambda: ask(node, "GET", "in:sensors/door") == b"locked", "a later connection fetches retained messages again")
+
+
+def check_crash_keeps(value, broker, bridge, node):
+    broker.__exit__()
+    broker.__enter__()
+    bridge.await_note("subscribed", 2)
+    await_stored(broker, node)
+    check_equal(ask(node, "GET", "in:sensors/door"), value, "the key after the crash")
+    bridge.await_note("the broker has restarted, perhaps after a crash")
+
+
+def scenario_a_broker_crash_that_loses_the_session(lab):
+    """a retained message from a save that is older than the session of the bridge replaces no later one"""
+    node = lab.node("a")
+    with Broker(lab, "allow_anonymous true", "persistence true", f"persistence_location {lab.path}/") as broker:
+        broker.publish("sensors/door", b"closed", "-r")
+        save_state(broker)
+        with broker.bridge(node, *INBOUND) as bridge:
+            bridge.await_note("subscribed")
+            broker.publish("sensors/door", b"open", "-r")
+            await_stored(broker, node)
+            await_stored(broker, node)  # and its digest
+            check_crash_keeps(b"open", broker, bridge, node)
+            check_contains(bridge.notes(), "has lost the session", "the warnings")
+
+
+def scenario_a_broker_crash_after_qos_0(lab):
+    """a crash undoes no message with QoS 0, although such a message leaves no gap in the packet IDs"""
+    node = lab.node("a")
+    with Broker(lab, "allow_anonymous true", "persistence true", f"persistence_location {lab.path}/") as broker:
+        with broker.bridge(node, *INBOUND) as bridge:
+            def publish(value):
+                broker.publish("sensors/door", value, "-r", "-q", "0")
+                eventually(lambda: ask(node, "GET", "in:sensors/door") == value, "the message is stored")
+                broker.publish("sensors/later", value, "-q", "0")
+                eventually(lambda: ask(node, "GET", "in:sensors/later") == value, "its digest is stored")
+
+            bridge.await_note("subscribed")
+            publish(b"closed")
+            save_state(broker)
+            publish(b"open")
+            check_crash_keeps(b"open", broker, bridge, node)
 
 
 def scenario_failover_to_a_node_that_lacks_messages(lab):
