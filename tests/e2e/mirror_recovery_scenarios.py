@@ -2,9 +2,10 @@
 
 import re
 import shutil
+import signal
 
 from feeds import Service, addresses, run_all
-from harness import check, check_contains, check_equal, cut_off, eventually
+from harness import check, check_contains, check_equal, cut_off, eventually, freeze
 from shards import ShardedCluster, ask
 
 RETENTION = "--feed-retention", "1h"
@@ -404,3 +405,33 @@ def scenario_two_directions(lab):
         check_equal(once(edge, hub, *up, *flags).returncode, 0, f"exit code of the upload with {flags}")
     check_contains(once(edge, hub, *down).stderr, "starling.mirror:up:shop:sales:", "the refusal of the download")
     check_equal([ask(node, "GET", "shop:sales:1") for node in (edge, hub)], [b"1", b"1"], "the sale")
+
+
+def scenario_running_download_after_an_overwrite(lab):
+    """a download whose state an --overwrite --up has deleted ends before it undoes a write of the edge"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(hub), "--down", "shop:") as download:
+        download.await_note("all keys are compared")
+        freeze(download.process)
+        run_all(edge, "SET shop:sales:total 1")
+        check_equal(once(edge, hub, "--up", "shop:sales:", "--overwrite").returncode, 0, "exit code of the overwrite")
+        check_equal(once(edge, hub, "--up", "shop:sales:").returncode, 0, "exit code of the upload")
+        run_all(edge, "MSET shop:sales:total 2 shop:sales:new 1")
+        download.process.send_signal(signal.SIGCONT)
+        sales = {"total": b"2", "new": b"1"}
+        eventually(lambda: download.process.poll() is not None or keys_of(edge, "shop:sales:") != sales, "the download ends")
+        check_equal((keys_of(edge, "shop:sales:"), download.process.poll()), (sales, 7), "the keys of the edge, and the exit code")
+
+
+def scenario_running_download_after_a_flush(lab):
+    """a download copies all keys again after a flush of the edge, also if it sees a change of the hub first"""
+    hub, edge = lab.node("hub", *RETENTION), lab.node("edge", *RETENTION)
+    run_all(hub, "MSET catalog:tea 1 catalog:milk 1")
+    with Service(lab, "-n", addresses(edge), "mirror", "--hub", addresses(hub), "--down", "catalog:") as download:
+        download.await_note("all keys are compared")
+        freeze(download.process)
+        run_all(edge, "FLUSHALL")
+        run_all(hub, "SET catalog:tea 2")
+        download.process.send_signal(signal.SIGCONT)
+        eventually(lambda: download.process.poll() is not None or download.notes().count("all keys are compared") > 1, "a new comparison")
+        check_equal((download.process.poll(), keys_of(edge, "catalog:")), (None, {"tea": b"2", "milk": b"1"}), "exit code and keys")
