@@ -13,8 +13,10 @@ from dataclasses import dataclass
 from typing import Callable
 
 from disk_scenarios import take_the_rest
-from harness import check, check_equal, count_up, eventually, freeze
-from resp_client import Closed, Silent, is_nil
+from harness import check, check_equal, count_up, eventually, freeze, shown
+from relay import arrivals, distant_nodes
+from resp_client import OK, Closed, Silent, is_nil
+from shim import Shim
 from split_faults import await_links, await_split, split_command
 from strong_scenarios import Client, add_rule, ask, blocked, leader_first
 
@@ -212,13 +214,17 @@ WAYS = [
 ]
 
 
-def ending_of(client, queue):
+def reply_or_closed(client):
     try:
-        reply = client.reply()
+        return client.reply()
     except Silent:
         raise
     except (Closed, ConnectionError):
         return CLOSED
+
+
+def ending_of(client, queue):
+    reply = reply_or_closed(client)
     queue.taken += jobs_in(reply)
     return reply if isinstance(reply, str) else NIL if is_nil(reply) else JOB
 
@@ -317,8 +323,74 @@ def scenario_entry_in_the_batch_of_the_first_try(lab):
 
 
 def scenario_try_at_a_paused_leader(lab):
-    """CLIENT PAUSE at the leader delays no try of another node's client, which might be gone when the pause ends"""
+    """CLIENT PAUSE at the leader delays no write of another node's client, and no try, whose client might be gone when the pause ends"""
     leader, member, _ = add_rule(lab.cluster("a", "b", "c"))
     ask(member, "RPUSH s:jobs job1")
     ask(leader, "CLIENT PAUSE 600000 WRITE")
     check_equal(ask(member, "BLPOP s:jobs 0"), [b"s:jobs", b"job1"], "BLPOP")
+    check_equal(ask(member, "SET s:lock holder NX"), OK, "SET")
+
+
+def sole_voter_and_member(lab):
+    voter = lab.prepare("a")
+    voter.shim = Shim(voter)
+    member = lab.node("b", join=[voter.start()])
+    member.ok("strong", "add", "--prefix", "s:", "--voters", "a", "--wait")
+    return voter, member
+
+
+@contextlib.contextmanager
+def slow_commit(voter):
+    """A sync that begins in the next 3 s takes 7 s. After 5 s the leader answers that the outcome of its calls is unknown."""
+    voter.shim.delay_syncs(7)
+    end = threading.Timer(3, voter.shim.delay_syncs, [0])
+    end.start()
+    try:
+        yield
+    finally:
+        end.join()
+
+
+def scenario_large_group_read_in_a_slow_commit(lab):
+    """XREADGROUP ends with its slow commit although its reply is too large for a receipt, and the entry stays pending"""
+    voter, member = sole_voter_and_member(lab)
+    value = b"x" * 300_000
+    ask(member, "XGROUP CREATE s:events g 0 MKSTREAM")
+    check_equal(Client(member).ask(b"XADD", b"s:events", b"1-0", b"f", value), b"1-0", "XADD")
+
+    def read():
+        """None if the try has not run, because an earlier batch got the slow sync."""
+        with slow_commit(voter):
+            reply = reply_or_closed(Client(member).begin("XREADGROUP GROUP g c BLOCK 1000 STREAMS s:events >"))
+        return None if is_nil(reply) or "CLUSTERDOWN" in reply else reply
+    reply = eventually(read, "the try runs")
+    check(reply in (CLOSED, [[b"s:events", [[b"1-0", [b"f", value]]]]]), f"XREADGROUP ends with {shown(reply)}")
+    eventually(lambda: ask(member, "XPENDING s:events g")[0] == 1, "the entry is pending")
+
+
+class ResettingLink:
+    """Once armed, closes the connection that carries the next BLPOP, and loses that request."""
+
+    is_armed = False
+
+    def pass_on(self, client, server):
+        for sender, data in arrivals(client, server):
+            if self.is_armed and b"BLPOP" in data:
+                self.is_armed = False
+                return
+            (server if sender is client else client).sendall(data)
+
+
+def scenario_try_lost_in_a_reset(lab):
+    """a try that is lost with the connection to the leader does not keep the job from the next worker"""
+    link = ResettingLink()
+    with distant_nodes(lab, "ab", link) as (voter, member):
+        voter.start()
+        member.start().ok("strong", "add", "--prefix", "s:", "--voters", "a", "--wait")
+        first, second = (blocked(member, "BLPOP s:jobs 0")[0] for _ in range(2))
+        check_equal(ask(member, "INCR s:barrier"), 1, "a write behind the first tries")
+        link.is_armed = True
+        ask(voter, "RPUSH s:jobs job1")
+        reply = reply_or_closed(first)
+        check_equal(second.reply() if reply == CLOSED else reply, [b"s:jobs", b"job1"], "BLPOP")
+        check(not link.is_armed, "no try was lost")
