@@ -6,9 +6,10 @@ import os
 import signal
 import time
 
-from harness import PATIENCE, check, check_equal, check_in_time, count_up, cut_off, eventually, freeze, need_redis_py
+from harness import PATIENCE, check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, freeze, need_redis_py
 from resp_client import Connection
 from shards import ask, count_ready, error_of, key_in, words_of
+from shim import Shim
 from unfit_nodes import full_disk, hung_disk, prepare_for_disk_faults
 
 KEY = key_in(range(8192))  # of the shard s1
@@ -163,6 +164,21 @@ def _add_scenario(check_places, places, name, state):
 for _name, _state in STATES.items():
     _add_scenario(check_one_cluster, "Sentinel, CLUSTER, /readyz, the status and the page", _name, _state)
     _add_scenario(check_shards, "MOVED, CLUSTER, the status and the page of another shard", _name, _state)
+
+
+def scenario_member_that_cannot_store_becomes_no_voter(lab):
+    """kvctl strong voters refuses a member whose disk hangs, and strong keys stay available"""
+    a = lab.node("a")
+    b = lab.prepare("b", join=[a])
+    shim = Shim(b)
+    b.start()
+    a.ok("strong", "add", "--prefix", "s:", "--voters", "a", "--wait")
+    shim.delay_syncs(600)
+    ask(a, "SET", KEY, "to be synced")
+    eventually(lambda: [member.get("fitness") for member in a.status()["members"]] == ["cannot_store"], "a knows that b cannot store")
+    check_contains(a.fails(7, "strong", "voters", "b"), "b cannot store", "the refusal")
+    check_equal(ask(a, "INCR", "s:id"), 1, "a strong write")
+    b.kill()
 
 
 # ---------------------------------------------------------------- starts and partitions
