@@ -83,6 +83,18 @@ def check_open_plan(a, c):
     check_contains(a.fails(7, *split_command(a, new="s3", slots=range(5))), "another split", "a second plan")
 
 
+def scenario_member_down_with_strong_keys(lab):
+    """with strong keys a split is refused while a member is down, because those that move would be unavailable until it returns"""
+    a, b, c = whole_shard(lab, "abc")
+    a.ok("strong", "add", "--prefix", "lock:", "--voters", "a", "--wait")
+    b.kill()
+    eventually(lambda: [member["name"] for member in a.status()["members"] if member["state"] == "up"] == ["c"], "a misses b")
+    check_contains(a.fails(7, *split_command(c), "--yes", "--no-wait"), "until b is reachable", "the refusal")
+    key = key_in(split_faults.MOVES, "lock")
+    for node in a, c:
+        eventually(lambda: ask(node, f"SET {key} 1") == OK, f"{node.name} serves a strong key that would move")
+
+
 def scenario_partitioned_member(lab):
     """a split waits for a partitioned member and names it; meanwhile the halves serve their slots, and its writes arrive at the end"""
     a, b, c = whole_shard(lab, "abc")
