@@ -78,6 +78,21 @@ def scenario_former_address_of_a_founder(lab):
     check_equal(a.ok("get", "price"), "10", "the price at a")
 
 
+def scenario_own_former_host_name(lab):
+    """a founder that has moved asks for no merge at its own former address, which --join has as a host name"""
+    _, b = nodes = with_one_list(lab, "ab", host="localhost")
+    start_together(nodes)
+    b.ok("set", "price", "10")
+    for node in nodes:
+        node.stop()
+    other = lab.prepare("other")
+    other.doors["peer"], b.doors["peer"] = b.doors["peer"], free_address()
+    other.start().ok("set", "price", "999")
+    b.start()
+    eventually(lambda: "nobody has asked for a merge" in b.log() or b.ok("get", "price") != "10", "b meets the other node")
+    check_equal([node.ok("get", "price") for node in (b, other)], ["10", "999"], "the prices")
+
+
 def scenario_empty_node_with_the_same_address(lab):
     """a new node that announces the address of the only member does not stop that member"""
     a = lab.node("a")
