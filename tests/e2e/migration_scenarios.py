@@ -262,8 +262,7 @@ def scenario_groups_follow_renumbered_entries(lab):
     need_redis_py()
     a, b = lab.cluster("a", "b")
     here = client(a.doors["resp"])
-    for i in range(1, 100):  # so that a page of 100 ends between the two entries
-        here.xadd("jobs", {"job": "done"}, id=f"1-{i}")
+    here.xadd("jobs", {"job": "done"}, id="1-0")
     a.wait_converged()
     with cut_off(a):
         for node in a, b:
@@ -272,7 +271,7 @@ def scenario_groups_follow_renumbered_entries(lab):
     here.xadd("jobs", {"job": "done"}, id="6-1")
     here.xgroup_create("jobs", "workers", "0")
     here.xreadgroup("workers", "one", {"jobs": ">"})
-    here.xack("jobs", "workers", "6-1", *[f"1-{i}" for i in range(1, 100)])
+    here.xack("jobs", "workers", "1-0", "6-1")
     here.xadd("jobs", {"job": "new"}, id="6-2")
     with source() as redis:
         said = a.kvctl("export", "--to-redis", redis.address)
@@ -280,6 +279,24 @@ def scenario_groups_follow_renumbered_entries(lab):
         for start, jobs in ("0", [b"a", b"b"]), (">", [b"new"]):
             [[_, entries]] = redis.client.xreadgroup("workers", "one", {"jobs": start})
             check_equal(sorted(fields[b"job"] for _, fields in entries), jobs, f"the jobs from {start}")
+
+
+def scenario_group_delivers_a_late_entry(lab):
+    """export --to-redis leaves a job undelivered that has arrived behind the position of its group"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    here = client(a.doors["resp"])
+    here.xgroup_create("jobs", "workers", "0", mkstream=True)
+    a.wait_converged()
+    with cut_off(a):
+        client(b.doors["resp"]).xadd("jobs", {"job": "late"}, id="1-0")
+        here.xadd("jobs", {"job": "done"}, id="2-0")
+        here.xreadgroup("workers", "one", {"jobs": ">"}, noack=True)
+    a.wait_converged()
+    with source() as redis:
+        a.ok("export", "--to-redis", redis.address)
+        [[_, entries]] = redis.client.xreadgroup("workers", "one", {"jobs": ">"}, count=1)
+        check_equal(entries, [(b"1-0", {b"job": b"late"})], "the next job")
 
 
 def scenario_consumer_groups_go_back(lab):

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "crdt/types/stream_copy.h"
 #include "server/replica/objects/types/consumer_group.h"
 #include "server/resp/commands/families.h"
 #include "server/resp/session/take_or_wait.h"
@@ -245,6 +246,39 @@ void xinfo_stream(Call& call) {
   reply_groups_in_full(call, *object, shown);
 }
 
+// Replies with the number of entries, each ID whose entries a copy renumbers with their number, and
+// each group with its position in that copy: 3, ["6-0", 2, "6-1", 1], ["workers", "6-1"].
+void copy_ids(Call& call) {
+  auto object = call.object(call[1], ObjectType::stream);
+  if (!object) {
+    return;
+  }
+  CopiedIds ids;
+  std::size_t entries = 0;
+  std::vector<std::pair<StreamId, std::size_t>> moves;
+  Stream(*object).for_each({}, last_stream_id, [&](const StreamId& id, const DottedCell& cell) {
+    const std::size_t count = stream_entries(cell).size();
+    entries += count;
+    if (ids.add(id, count) != id || count > 1) {
+      moves.emplace_back(id, count);
+    }
+    return true;
+  });
+  call.reply.array(3);
+  call.reply.integer(static_cast<std::int64_t>(entries));
+  call.reply.array(2 * moves.size());
+  for (const auto& [id, count] : moves) {
+    call.reply.bulk(stream_id_text(id));
+    call.reply.integer(static_cast<std::int64_t>(count));
+  }
+  const auto names = ConsumerGroup::names(*object);
+  call.reply.array(2 * names.size());
+  for (const std::string& name : names) {
+    call.reply.bulk(name);
+    call.reply.bulk(stream_id_text(ids.position(ConsumerGroup(*object, name).delivered_upto())));
+  }
+}
+
 }  // namespace
 
 CommandRows stream_info_commands() {
@@ -270,6 +304,10 @@ CommandRows stream_info_commands() {
      "Information about a stream; with FULL also its first entries",
      "O(log N); with FULL O(COUNT), and O(N) for the pending entries",
      "Shows the entries that this node has seen."},
+    {"crdt.copyids", copy_ids, 2, readonly | on_data, one_key("RO access"),
+     Group::starling, "0.4.0", ReplyShape::mixed, "key",
+     "The IDs and the positions of groups that differ in a copy of a stream, for `kvctl export`",
+     "O(N) for the entries"},
   };
   // clang-format on
   return rows;

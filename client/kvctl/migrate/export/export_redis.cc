@@ -55,7 +55,16 @@ class StreamStates {
                                                  .key_done = {}});
     TRY(source.read_state_of_stream(key));
     refusals_.add(source.left_out());
-    return with_exported_ids(*node_redis_, key, std::move(commands));
+    // Only a group adds a command behind XSETID.
+    if (const auto used = use_exported_ids(*node_redis_, key, commands);
+        !used && commands.size() > 1) {
+      refusals_.note(
+          "the delivery of stream entries that arrived late or share an ID, which needs kvd 0.4.0 "
+          "and the permission +crdt.copyids: " +
+              used.error().message,
+          key);
+    }
+    return commands;
   }
 
   // The parts of streams that the node has not shown to this user.

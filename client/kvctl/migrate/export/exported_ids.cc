@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <utility>
 
 #include "client/kvctl/redis/stream_ids.h"
@@ -14,67 +15,55 @@ namespace {
 
 StreamId id_in(const std::string& text) { return parse_stream_id(text).value_or(StreamId()); }
 
-struct ExportedEntries {
+// The reply of CRDT.COPYIDS.
+struct StreamCopy {
+  std::uint64_t entries = 0;
   CopiedIds ids;
-  std::uint64_t count = 0;
+  std::map<std::string, std::string> positions;  // by group
 };
 
-// A page may end between two entries of one ID, so the next page begins with that ID again.
-migration::RedisResult<ExportedEntries> read_entries(migration::RedisConnection& node,
-                                                     const std::string& key) {
-  constexpr std::size_t page_entries = 100;
-  ExportedEntries entries;
-  for (std::string from = "-"; !from.empty();) {
-    const auto page =
-        TRY(node.call({"XRANGE", key, from, "+", "COUNT", std::to_string(page_entries)}));
-    std::vector<StreamId> read;
-    for (const migration::RedisReply& entry : page.parts) {
-      read.push_back(entry.parts.empty() ? StreamId() : id_in(entry.parts.front().text));
-    }
-    from.clear();
-    if (read.size() >= page_entries && read.front() != read.back()) {
-      from = stream_id_text(read.back());
-      read.erase(std::ranges::lower_bound(read, read.back()), read.end());
-    }
-    entries.count += read.size();
-    for (auto first = read.begin(); first != read.end();) {
-      const auto end = std::upper_bound(first, read.end(), *first);
-      entries.ids.add(*first, static_cast<std::size_t>(end - first));
-      first = end;
-    }
+migration::RedisResult<StreamCopy> ask_copy(migration::RedisConnection& node,
+                                            const std::string& key) {
+  auto reply = TRY(node.call({"CRDT.COPYIDS", key}));
+  reply.parts.resize(3);
+  StreamCopy copy;
+  copy.entries = static_cast<std::uint64_t>(reply.parts[0].integer);
+  const auto& moves = reply.parts[1].parts;
+  for (std::size_t i = 0; i + 1 < moves.size(); i += 2) {
+    copy.ids.add(id_in(moves[i].text), static_cast<std::size_t>(moves[i + 1].integer));
   }
-  return entries;
+  const auto& groups = reply.parts[2].parts;
+  for (std::size_t i = 0; i + 1 < groups.size(); i += 2) {
+    copy.positions[groups[i].text] = groups[i + 1].text;
+  }
+  return copy;
 }
 
 }  // namespace
 
-migration::RedisResult<std::vector<std::vector<std::string>>> with_exported_ids(
-    migration::RedisConnection& node, const std::string& key,
-    std::vector<std::vector<std::string>> commands) {
-  if (std::ranges::none_of(commands, [](const auto& words) { return words[0] == "XGROUP"; })) {
-    return commands;
-  }
-  const auto [ids, count] = TRY(read_entries(node, key));
-  std::vector<std::vector<std::string>> mapped;
-  for (std::vector<std::string>& words : commands) {
+migration::RedisResult<void> use_exported_ids(migration::RedisConnection& node,
+                                              const std::string& key,
+                                              std::vector<std::vector<std::string>>& commands) {
+  const StreamCopy copy = TRY(ask_copy(node, key));
+  for (std::vector<std::string>& words : std::exchange(commands, {})) {
     if (words[0] == "XCLAIM") {  // XCLAIM key group consumer 0 ID …
-      for (const StreamId& id : ids.pending(id_in(words[5]))) {
-        mapped.push_back(words);
-        mapped.back()[5] = stream_id_text(id);
+      for (const StreamId& id : copy.ids.pending(id_in(words[5]))) {
+        commands.push_back(words);
+        commands.back()[5] = stream_id_text(id);
       }
       continue;
     }
     if (words[0] == "XSETID") {  // XSETID key ID ENTRIESADDED count …
-      words[2] = stream_id_text(ids.position(id_in(words[2])));
+      words[2] = stream_id_text(copy.ids.position(id_in(words[2])));
       if (words.size() > 4) {
-        words[4] = std::to_string(std::max(migration::leading_number(words[4]), count));
+        words[4] = std::to_string(std::max(migration::leading_number(words[4]), copy.entries));
       }
-    } else if (words[1] == "CREATE") {  // XGROUP CREATE key group ID …
-      words[4] = stream_id_text(ids.position(id_in(words[4])));
+    } else if (words[1] == "CREATE" && copy.positions.contains(words[3])) {
+      words[4] = copy.positions.at(words[3]);  // XGROUP CREATE key group ID …
     }
-    mapped.push_back(std::move(words));
+    commands.push_back(std::move(words));
   }
-  return mapped;
+  return {};
 }
 
 }  // namespace starling::cli

@@ -1,4 +1,4 @@
-// Makes the consumer groups of an exported stream follow the entries that the export renumbers.
+// Makes the consumer groups of an exported stream deliver in Redis what they would deliver here.
 #pragma once
 
 #include <string>
@@ -8,11 +8,12 @@
 
 namespace starling::cli {
 
-// Two nodes may have added entries under one ID, and an export gives all but the first a new one.
+// Redis has one entry for each ID, and a group has delivered all entries up to its position. Here
+// two nodes may have added entries under one ID, and an entry may arrive behind a group's position.
 // `commands` are the XSETID, XGROUP and XCLAIM commands that rebuild the state of the stream at
-// `node`. Returns them with the IDs of the export. Reads all entries if the stream has a group.
-[[nodiscard]] migration::RedisResult<std::vector<std::vector<std::string>>> with_exported_ids(
+// `node`. They get the IDs and positions that a COPY would have. An error leaves them unchanged.
+[[nodiscard]] migration::RedisResult<void> use_exported_ids(
     migration::RedisConnection& node, const std::string& key,
-    std::vector<std::vector<std::string>> commands);
+    std::vector<std::vector<std::string>>& commands);
 
 }  // namespace starling::cli
