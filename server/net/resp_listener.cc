@@ -130,9 +130,10 @@ class RespConnection final : public ConnectionHandler, public ReadBatch::Client 
   [[nodiscard]] bool works() const { return session_.runs_long_command(); }
   [[nodiscard]] bool has_unfinished_write() const { return session_.has_unfinished_write(); }
   // True while the client takes in a large reply, which may have the only copy of a popped job.
+  // The kernel takes more only after the client has read a third of the socket's buffer of 4 MB.
   [[nodiscard]] bool is_sending() {
-    constexpr std::uint64_t max_pause_us = 2'000'000;
-    const std::size_t unsent = connection_->unsent();
+    constexpr std::uint64_t max_pause_us = 10'000'000;
+    const std::size_t unsent = session_.output().size() + connection_->unsent();
     if (std::exchange(unsent_at_progress_, unsent) != unsent) {
       sent_us_ = now();
     }

@@ -394,3 +394,16 @@ def scenario_try_lost_in_a_reset(lab):
         reply = reply_or_closed(first)
         check_equal(second.reply() if reply == CLOSED else reply, [b"s:jobs", b"job1"], "BLPOP")
         check(not link.is_armed, "no try was lost")
+
+
+def scenario_stop_during_a_slow_commit(lab):
+    """a stopping node waits for the job that a slow commit pops for its worker"""
+    voter, member = sole_voter_and_member(lab)
+    check_equal(ask(member, "RPUSH s:jobs job1 job2"), 2, "RPUSH")
+    with slow_commit(voter):
+        worker = Client(member).begin("BLPOP s:jobs 0")
+        eventually(lambda: "cmd=blpop" in str(ask(member, "CLIENT LIST")), "the node has the command")
+        member.stop()
+    taken = jobs_in(reply_or_closed(worker))  # none if an earlier batch got the slow sync
+    left = eventually(lambda: jobs_in(ask(voter, "LRANGE s:jobs 0 -1")), "the queue is served")
+    check_equal(taken + left, [1, 2], "the jobs of the worker and of the queue")
