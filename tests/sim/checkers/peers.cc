@@ -1,6 +1,9 @@
 // Checks the messages between nodes, and the memory that nodes use for each other.
 #include <algorithm>
 #include <map>
+#include <set>
+#include <string>
+#include <utility>
 
 #include "tests/sim/checkers/checkers.h"
 
@@ -76,12 +79,21 @@ class FitNodesKeepUp final : public Checker {
              problem.code == replica::Problem::Code::member_refused;
     });
     for (const replica::PeerView& peer : view.peers) {
-      if (peer.fitness < Fitness::silent && peer.ahead_ops > 0 && peer.stall.inbound_ms > max_ms &&
-          !is_excused) {
+      const std::pair wait{node.name, peer.name};
+      if (peer.ahead_ops == 0) {
+        excused_.erase(wait);
+      } else if (is_excused) {
+        excused_.insert(wait);
+      } else if (peer.fitness < Fitness::silent && peer.stall.inbound_ms > max_ms &&
+                 !excused_.contains(wait)) {
         complain(node.name + " is fit, but has waited long for writes of " + peer.name);
       }
     }
   }
+
+ private:
+  // Nodes and the peers that they wait for. A wait may outlast its cause.
+  std::set<std::pair<std::string, std::string>> excused_;
 };
 
 class NameOneMaster final : public Checker {
