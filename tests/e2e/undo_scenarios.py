@@ -16,9 +16,10 @@ import manual
 from backup_scenarios import ask_all, redis, restored
 from edge_scenarios import change_all_types, write_all_types
 from expiry_scenarios import clock_off
-from harness import BIN, ROOT, check, check_contains, check_equal, count_up, cut_off, eventually
+from harness import BIN, ROOT, check, check_contains, check_equal, count_up, cut_off, eventually, freeze
 from relay import SlowLink, arrivals, distant_nodes, relay
 from shards import ShardedCluster, ask
+from unfit_nodes import full_disk
 
 RETENTION = "--feed-retention", "1h"
 ID = r"[0-9a-f]+(?:-[0-9a-f]+){3}"
@@ -389,6 +390,28 @@ def scenario_lost_writes_of_strong_keys(lab):
     cut = "--before", log_of(a, "--keys", "order:old")[-1]["id"]
     check_contains(a.kvctl(*undo_words(lab, *cut, name="undo")).stderr, f"replayed the log onto {sound}", "the undo")
     a.ok("backup", backups, "--keep", "1")
+    check(richer.exists(), "--keep has deleted the backup with the lost write")
+
+
+def scenario_lost_strong_writes_on_a_full_disk(lab):
+    """--keep also spares a backup with lost strong writes that was made while the disk had room only for deletes"""
+    a, backups = lab.node("a", *RETENTION, data=lab.tmpfs("disk", 160) / "data"), lab.path / "backups"
+    a.ok("strong", "add", "--prefix", "order:", "--voters", "a", "--wait")
+    a.ok("set", "order:old", "1")
+    freeze(a.process)  # a restart would write a seal, whose loss shows the rollback
+    shutil.copytree(a.data, lab.path / "snapshot")
+    a.process.send_signal(signal.SIGCONT)
+    eventually(lambda: a.kvctl("set", "order:lost", "1").returncode == 0, "a leader")
+    with full_disk(a):
+        a.ok("backup", backups)
+        a.kill()
+    richer = max(backups.iterdir())
+    shutil.rmtree(a.data)
+    shutil.copytree(lab.path / "snapshot", a.data)
+    a.start()
+    for number in range(20):
+        eventually(lambda: a.kvctl("set", f"order:{number}", "1").returncode == 0, "a strong write")
+    a.ok("backup", backups, "--full", "--keep", "1")
     check(richer.exists(), "--keep has deleted the backup with the lost write")
 
 
