@@ -95,6 +95,10 @@ Fitness FitnessMonitor::own(Now now) const {
       (served != nullptr && served->slots.empty())) {
     return Fitness::not_serving;
   }
+  if (config_.certificate_ends_ms > 0 && now.unix_ms > config_.certificate_ends_ms &&
+      !mutant("expired_certificate_is_fit")) {
+    return Fitness::certificate_expired;
+  }
   if ((!store_.has_room_to_grow(0) && !mutant("full_disk_is_fit")) || is_disk_stalled(now) ||
       !checkpoints_.failure().empty() || checkpoints_.started_full()) {
     return Fitness::cannot_store;

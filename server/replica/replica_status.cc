@@ -504,6 +504,10 @@ void Replica::Impl::note_fitness(View& view, Now now) const {
     problems.push_back({Problem::Code::behind,
                         "another member hears the leader of strong keys, but this node does not"});
   }
+  if (view.fitness == Fitness::certificate_expired && sends_away) {
+    problems.push_back({Problem::Code::certificate,
+                        "the certificate has expired: replace the file, which needs no restart"});
+  }
   if (fitness_.is_disk_stalled(now)) {
     problems.push_back({Problem::Code::disk_stalled,
                         "the disk has not finished a write for 5 s: check the disk and its load"});

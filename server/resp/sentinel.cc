@@ -138,7 +138,8 @@ void Sentinel::dismiss_clients(const SentinelView& view) {
     return;
   }
   const bool is_master = standing.master == backend.replica().node();
-  const bool is_replaced = !is_master && standing.fitness == Fitness::cannot_store;
+  const bool is_replaced = !is_master && (standing.fitness == Fitness::cannot_store ||
+                                          standing.fitness == Fitness::certificate_expired);
   const bool has_just_been_replaced = !std::exchange(is_replaced_, is_replaced) && is_replaced;
   const bool has_witness = is_master && is_settled_ && !previous_ &&
                            std::ranges::any_of(view.replicas, [&](const auto& one) {

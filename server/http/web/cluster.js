@@ -48,6 +48,7 @@ export function clusterOf(health) {
 export const unfitness = {
   behind: ['behind', 'lacks recent writes of other members'],
   cannot_store: ['cannot store', 'cannot store writes: check its disk'],
+  certificate_expired: ['expired', 'has a certificate that has expired'],
   silent: ['silent', 'is connected, but does not answer'],
   not_serving: ['not ready', 'is connected, but serves no clients'],
 };

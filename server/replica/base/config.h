@@ -28,7 +28,7 @@ struct RunningSettings {
   std::chrono::seconds expiry_wait{300};
   std::chrono::seconds feed_retention{0};  // of the log, within its budget (R13.5)
   DataBound data_bound{};
-  std::uint64_t certificate_ends_ms = 0;            // Unix time, for `status`; 0: the node has none
+  std::uint64_t certificate_ends_ms = 0;            // Unix time; 0: the node has none
   std::vector<std::string> certificate_warnings{};  // for `status`
 };
 

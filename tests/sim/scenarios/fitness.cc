@@ -116,6 +116,17 @@ void disk_of_master_fills(Stage& stage) {
   expect_master(stage, 1, {0, 1, 2});
 }
 
+void certificate_of_master_expires(Stage& stage) {
+  sentinel_cluster(stage);
+  stage.cluster().replica(0).change({.certificate_ends_ms = 1});
+  stage.run(300 * ms);
+  expect_master(stage, 1, {0, 1, 2});
+  stage.expect(!stage.view(0).not_ready.empty(), "R14.3", "n0 is ready beside fit members");
+  stage.cluster().replica(0).change({});
+  stage.run(second);
+  expect_fitness(stage, 0, Fitness::fit);
+}
+
 void disk_of_master_hangs(Stage& stage) {
   sentinel_cluster(stage);
   stage.hold_syncs(0);
@@ -241,6 +252,8 @@ constexpr std::array of_fitness = {
              nobody_is_fit},
     Scenario{"disk_of_master_fills", "a master with a full disk is replaced for good",
              disk_of_master_fills},
+    Scenario{"certificate_of_master_expires", "a master whose certificate has expired is replaced",
+             certificate_of_master_expires},
     Scenario{"disk_of_master_hangs", "a master whose sync takes five seconds is replaced",
              disk_of_master_hangs},
     Scenario{"master_stands_still", "a paused master is replaced, and names nobody when it goes on",
