@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 #include <optional>
+#include <span>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -322,6 +323,37 @@ StoreResult<void> KeyEvictor::evict_victims(Now now) {
     return std::unexpected(StoreError{StoreError::Code::io, ran.error().message});
   }
   return {};
+}
+
+// Protects the elements that have survived the removal of their key's PERSIST (R12.2).
+void KeyEvictor::write_persists(Now now) {
+  constexpr std::size_t keys_per_entry = 100;
+  std::vector<ObjectKey>& keys = group_.evictions().lost_persists();
+  const auto is_locked = [&](const ObjectKey& key) {
+    return !group_.locks().allows(key.db, key.key, KeyLocks::Use::write);
+  };
+  std::size_t free_keys = std::ranges::partition(keys, is_locked).size();
+  while (free_keys > 0 && !readiness_.cannot_serve() && !group_.admission().is_paused()) {
+    const std::size_t count = std::min(free_keys, keys_per_entry);
+    const auto persist = [&](Transaction& transaction) {
+      for (const ObjectKey& key : std::span(keys).last(count)) {
+        const CellKey deadline{key, {CellKind::deadline, {}}};
+        if (group_.evictions().is_evictable(bound_.policy, key, never_expires) &&
+            group_.memtable().exists(key).value_or(false) &&
+            (transaction.dotted(deadline).empty() || transaction.is_evicted(key)) &&
+            !mutant("persist_not_renewed")) {
+          transaction.assign(deadline, encode_deadline(never_expires));
+        }
+      }
+    };
+    const auto ran =
+        group_.run(persist, group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
+    if (!ran) {
+      pause_after({StoreError::Code::io, ran.error().message}, now);
+    }
+    keys.resize(keys.size() - count);
+    free_keys -= count;
+  }
 }
 
 // Beyond the limit the members together may add half as much as is evicted. So writes go on while a

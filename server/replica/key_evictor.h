@@ -41,6 +41,13 @@ class KeyEvictor {
     }
   }
 
+  // Call this after entries of peers were applied, and before a client's write can meet their keys.
+  void renew_persists(Now now) {
+    if (!group_.evictions().lost_persists().empty()) [[unlikely]] {
+      write_persists(now);
+    }
+  }
+
   // True if the data exceeds the bound and no key can be evicted: writes that add are refused.
   [[nodiscard]] bool is_full() const {
     return size_.is_on() && exceeds_bound() && !has_evictable_keys();
@@ -88,6 +95,7 @@ class KeyEvictor {
   [[nodiscard]] std::uint64_t rank_of(const MeasuredKey& key);
   [[nodiscard]] bool is_still_evictable(Transaction& transaction, const ObjectKey& key);
   [[nodiscard]] StoreResult<void> evict_victims(Now now);
+  void write_persists(Now now);
   void allow_writes();
 
   const Config& config_;

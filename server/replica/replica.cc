@@ -75,6 +75,7 @@ Effects Replica::Impl::end_tick(Now now) {
   if (group_->admission().has_more_to_admit()) {
     pending_.want_tick();
   }
+  evictor_.renew_persists(now);
   transfer_.announce_repair(now);
   retry_waiting(now);
   checkpoints_.note_memory();

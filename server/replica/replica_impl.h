@@ -66,6 +66,7 @@ class Replica::Impl {
       on(std::move(one), now);
     };
     std::visit(pass_on, input);
+    evictor_.renew_persists(now);
     traced_writes_.look(now);
   }
 

@@ -207,10 +207,10 @@ void isolate_with_token(Stage& stage) {
 }
 
 void evict_token(Stage& stage) {
-  set_bound(stage, 2, room_for(1, EvictionPolicy::volatile_lru));
+  set_bound(stage, 1, room_for(1, EvictionPolicy::volatile_lru));
   stage.run(5 * second);
   stage.expect(stage.view(0).data.evicted_keys == 1, "R12.2", "n0 has not evicted one key");
-  set_bound(stage, 2, room_for(50, EvictionPolicy::volatile_lru));
+  set_bound(stage, 1, room_for(50, EvictionPolicy::volatile_lru));
 }
 
 void expect_lasting_token(Stage& stage) {
@@ -250,6 +250,26 @@ void refill_in_one_entry_is_transferred(Stage& stage) {
   }
   expect_lasting_token(stage);
   expect_taken_over(stage, 1);
+}
+
+// n0 evicts the old value while n1 and n2 use the key as a queue.
+void pop_removes_persist(Stage& stage) {
+  stage.cluster().judge().leave_data_unjudged();  // the oracle knows no policy
+  start_cache(stage, 3, room_for(50, EvictionPolicy::volatile_lru));
+  (void)stage.redis(1, "SET token " + cached_value() + " EX 1000");
+  cache_keys(stage, 1, 1, 1);
+  stage.run(10 * second);
+  stage.isolate(0);
+  (void)stage.redis(1, "DEL token");
+  (void)stage.redis(1, "RPUSH token first");
+  stage.run(10 * second);
+  stage.expect_redis(2, "LLEN token", wire::Result(std::int64_t{1}));
+  hold_back_entries(stage, 1);
+  (void)stage.redis(1, "RPUSH token second");
+  (void)stage.redis(2, "LPOP token");
+  drop_nothing(stage);
+  evict_token(stage);
+  expect_lasting_token(stage);
 }
 
 void ttl_meets_late_refill(Stage& stage) {
@@ -391,6 +411,8 @@ constexpr std::array of_evictions{
     Scenario{"refill_in_one_entry_is_transferred",
              "so does a key that one transaction deletes and sets, even in a state transfer",
              refill_in_one_entry_is_transferred},
+    Scenario{"pop_removes_persist",
+             "so does an element that is pushed while the last one is popped", pop_removes_persist},
     Scenario{"ttl_meets_late_refill",
              "once its delete is stable, a new key no longer wins over a concurrent TTL",
              ttl_meets_late_refill},

@@ -129,16 +129,29 @@ void EvictionTracker::note_sizes_and_uses(const Entry& entry) {
   }
 }
 
-// Reads only memory.
-bool EvictionTracker::may_have_ttl(const ObjectKey& key) {
-  if (!state_.memtable.in_memory(key).is_complete()) {
-    return true;
+// `op` removes the deadline of its key, or is a PERSIST. Reads only memory.
+void EvictionTracker::note_removed_deadline(const Entry& entry, const Op& op,
+                                            std::uint64_t key_hash) {
+  const ObjectKey& key = op.key.object;
+  bool may_have_ttl = true;
+  bool may_have_persist = false;
+  if (state_.memtable.in_memory(key).is_complete()) {
+    if (const auto cell = state_.memtable.read(key, {CellKind::deadline, {}})) {
+      const auto persists = [](const Sibling& one) {
+        return decode_deadline(one.bytes) == never_expires;
+      };
+      const auto& siblings = std::get<DottedCell>(**cell).siblings();
+      may_have_ttl = !std::ranges::all_of(siblings, persists);
+      may_have_persist = std::ranges::any_of(siblings, persists);
+    }
   }
-  const auto cell = state_.memtable.read(key, {CellKind::deadline, {}});
-  return !cell ||
-         std::ranges::any_of(std::get<DottedCell>(**cell).siblings(), [](const Sibling& one) {
-           return decode_deadline(one.bytes) != never_expires;
-         });
+  if (may_have_persist && !std::holds_alternative<Assign>(op.change) && !state_.is_recovering &&
+      state_.is_concurrent(entry) && removed_ttls_.may_contain(key_hash)) {
+    lost_persists_.push_back(key);
+  }
+  if (may_have_ttl) {
+    removed_ttls_.add(key_hash);
+  }
 }
 
 // `op` sets or removes the deadline of its key or field.
@@ -152,8 +165,8 @@ void EvictionTracker::note_deadline(const Entry& entry, const Op& op, std::uint6
   if (op.key.cell.kind() == CellKind::field_deadline) {
     return;
   }
-  if (deadline == never_expires && is_volatile(policy_) && may_have_ttl(op.key.object)) {
-    removed_ttls_.add(key_hash);
+  if (deadline == never_expires && is_volatile(policy_)) {
+    note_removed_deadline(entry, op, key_hash);
   }
   if (deadline != never_expires && volatile_keys_.is_on() &&
       is_evictable(policy_, op.key.object, deadline)) {

@@ -44,6 +44,10 @@ class EvictionTracker {
   // True if the key is stored, and no eviction hides it.
   [[nodiscard]] bool is_stored_and_not_evicted(const ObjectKey& key);
 
+  // The keys whose PERSIST against an eviction (R12.2) a concurrent delete or pop has removed. A
+  // part of their value may be left. KeyEvictor takes them out.
+  [[nodiscard]] std::vector<ObjectKey>& lost_persists() { return lost_persists_; }
+
   [[nodiscard]] EvictionPolicy policy() const { return policy_; }
   [[nodiscard]] DataSize& data_size() { return data_size_; }
   [[nodiscard]] KeyUses& key_uses() { return key_uses_; }
@@ -58,7 +62,7 @@ class EvictionTracker {
  private:
   void note_evictions(const Entry& entry);
   void note_sizes_and_uses(const Entry& entry);
-  [[nodiscard]] bool may_have_ttl(const ObjectKey& key);
+  void note_removed_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash);
   void note_deadline(const Entry& entry, const Op& op, std::uint64_t key_hash);
 
   AppliedState& state_;
@@ -69,6 +73,7 @@ class EvictionTracker {
   VolatileKeys volatile_keys_;
   EvictionMarks marks_;
   RemovedTtls removed_ttls_;
+  std::vector<ObjectKey> lost_persists_;
   std::uint64_t evicted_keys_ = 0;
   std::uint64_t peer_evictions_ = 0;
 };
