@@ -2,8 +2,6 @@
 #include <algorithm>
 #include <map>
 #include <set>
-#include <string>
-#include <utility>
 
 #include "tests/sim/checkers/checkers.h"
 
@@ -66,6 +64,13 @@ class FitNodesKeepUp final : public Checker {
 
   void looked(NodeHistory& node, const replica::View& view, const Config&) override {
     constexpr std::uint64_t max_ms = 10'000;  // a reordered heartbeat looks newer than it is
+    // The reports of two processes with one node id replace each other, and the wait that they
+    // hide may outlast one of them.
+    if (std::ranges::any_of(view.degraded, [](const auto& problem) {
+          return problem.code == replica::Problem::Code::member_refused;
+        })) {
+      have_met_twins_.insert(node.self);
+    }
     if (view.fitness != Fitness::fit) {
       return;
     }
@@ -73,27 +78,20 @@ class FitNodesKeepUp final : public Checker {
     if (!view.not_ready.empty()) {
       complain(node.name + " is fit, but not ready: " + view.not_ready.front().text);
     }
-    // The reports of two processes with one node id replace each other.
-    const bool is_excused = std::ranges::any_of(view.degraded, [](const auto& problem) {
-      return problem.text.contains("are not accepted") ||
-             problem.code == replica::Problem::Code::member_refused;
-    });
+    const bool is_excused = have_met_twins_.contains(node.self) ||
+                            std::ranges::any_of(view.degraded, [](const auto& problem) {
+                              return problem.text.contains("are not accepted");
+                            });
     for (const replica::PeerView& peer : view.peers) {
-      const std::pair wait{node.name, peer.name};
-      if (peer.ahead_ops == 0) {
-        excused_.erase(wait);
-      } else if (is_excused) {
-        excused_.insert(wait);
-      } else if (peer.fitness < Fitness::silent && peer.stall.inbound_ms > max_ms &&
-                 !excused_.contains(wait)) {
+      if (peer.fitness < Fitness::silent && peer.ahead_ops > 0 && peer.stall.inbound_ms > max_ms &&
+          !is_excused) {
         complain(node.name + " is fit, but has waited long for writes of " + peer.name);
       }
     }
   }
 
  private:
-  // Nodes and the peers that they wait for. A wait may outlast its cause.
-  std::set<std::pair<std::string, std::string>> excused_;
+  std::set<Origin> have_met_twins_;
 };
 
 class NameOneMaster final : public Checker {
