@@ -15,7 +15,21 @@ class NoOrphans final : public Checker {
  public:
   NoOrphans() : Checker("0071", "finally a path leads to every cell of a document") {}
 
+  // The node that has deleted a value may be the only one to find its orphans. It forgets them with
+  // its disk, or if it crashes between a state transfer and the next checkpoint.
+  void restored(NodeHistory&) override { may_be_forgotten_ = true; }
+  void installed(NodeHistory& node, const FaultyStore&) override { unsaved_.insert(node.name); }
+  void ingested(NodeHistory& node, std::uint64_t, const FaultyStore&) override {
+    unsaved_.erase(node.name);
+  }
+  void crashed(NodeHistory& node, const Crash&) override {
+    may_be_forgotten_ = may_be_forgotten_ || unsaved_.contains(node.name);
+  }
+
   void finally(NodeHistory& node, const replica::View&) override {
+    if (may_be_forgotten_) {
+      return;
+    }
     checked();
     const ReferenceState::Cells& cells = node.state.cells();
     std::set<CellKey> reached;
@@ -54,6 +68,9 @@ class NoOrphans final : public Checker {
       }
     }
   }
+
+  std::set<std::string> unsaved_;  // the nodes without a checkpoint since a state transfer
+  bool may_be_forgotten_ = false;
 };
 
 }  // namespace
