@@ -162,7 +162,7 @@ class MessageSubscriber {
   // the interval both now and a second later has none. False if the queue is empty.
   [[nodiscard]] std::expected<bool, BrokerError> preview_queue() {
     expiring_messages_.clear();
-    preview_.emplace();
+    preview_ = Preview{};
     std::expected<bool, BrokerError> has_bytes = true;
     for (const auto end = Clock::now() + 1100ms;
          has_bytes && (*has_bytes || preview_->needs_wait) && Clock::now() < end;) {
