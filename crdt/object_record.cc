@@ -95,11 +95,10 @@ void append_string_record(std::string& out, std::uint8_t db, std::string_view ke
     to = write_varint(to, size);
     *to++ = static_cast<char>(RecordKind::string);
     *to++ = static_cast<char>(db);
-    // std::ranges::copy of libstdc++ 12 copies from a const pointer byte by byte.
-    to = std::copy_n(key.data(), key.size(), write_varint(to, key.size()));
+    to = std::ranges::copy(key, write_varint(to, key.size())).out;
     *to++ = 0;  // no deadline
     *to++ = 0;  // no earlier records
-    std::copy_n(text.data(), text.size(), write_varint(to, text.size()));
+    std::ranges::copy(text, write_varint(to, text.size()));
   });
 }
 

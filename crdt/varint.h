@@ -19,7 +19,6 @@ namespace starling {
 template <typename Write>
 void append_in_place(std::string& out, std::size_t size, const Write& write) {
   const std::size_t before = out.size();
-  // g++ 12 may pass a larger size than requested.
   out.resize_and_overwrite(before + size, [&](char* bytes, std::size_t /*room*/) {
     write(bytes + before);
     return before + size;

@@ -5,7 +5,7 @@
 
 namespace starling {
 
-// std::binary_semaphore of libstdc++ 12 calls sched_yield four times before it sleeps. On a busy
+// std::binary_semaphore of libstdc++ 16 calls sched_yield four times before it sleeps. On a busy
 // core each call gives another program a whole time slice, and a release does not end that wait.
 // Runs on: any thread.
 class Semaphore {

@@ -89,23 +89,29 @@ TEST_CASE("a coroutine may destroy the client while other calls fail") {
 asio::awaitable<void> remove_fields(std::string address, std::size_t* removed) {
   const auto executor = co_await asio::this_coro::executor;
   AsyncClient client(executor, {.endpoints = {address}});
-  const auto count = co_await client.hash("h").remove("f", "g");
-  *removed = count ? 2 : 0;
+  if (co_await client.hash("h").remove("f", "g")) {
+    *removed += 2;
+  }
+  if (co_await client.hash("h").remove({"i", "j"})) {
+    *removed += 2;
+  }
 }
 
-TEST_CASE("a coroutine removes fields of a hash without a braced list, which g++ 12 refuses") {
+TEST_CASE("a coroutine removes fields of a hash, with and without a braced list") {
   FakeServer server;
   asio::io_context context;
   std::size_t removed = 0;
   asio::co_spawn(context, remove_fields(server.address(), &removed), asio::detached);
   context.run();
-  CHECK(removed == 2);
+  CHECK(removed == 4);
   CHECK(server.requests()[0].commands[0].args == std::vector<std::string>{"f", "g"});
+  CHECK(server.requests()[1].commands[0].args == std::vector<std::string>{"i", "j"});
 }
 
 asio::awaitable<void> count_answers(AsyncClient* client, int* answers) {
-  const auto sum = co_await client->counter("c").add(1);  // see async_client.h
-  *answers += sum ? 1 : 0;
+  if (co_await client->counter("c").add(1)) {
+    ++*answers;
+  }
 }
 
 TEST_CASE("many coroutines on one client are pipelined") {

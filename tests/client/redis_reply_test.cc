@@ -17,7 +17,7 @@ Result<T> read(const std::string& bytes) {
   return Decoder<FromRedis<T>>::decode_value(Value(bytes));
 }
 
-// g++ 12 cannot compare an expected with an optional.
+// The comparison of an expected with an optional is ambiguous.
 template <typename T>
 T good(const std::string& bytes) {
   auto value = read<T>(bytes);

@@ -95,10 +95,6 @@ class AsyncLock : public BasicLock {
 //
 //   starling::AsyncClient client(co_await asio::this_coro::executor, {});
 //   const auto hits = co_await client.counter("hits").add(1);   // Result<std::int64_t>
-//
-// In a coroutine g++ 12 miscompiles `if (co_await client.counter("k").add(1))`, so name the result
-// before you test it. It also refuses a braced list beside co_await: write add("a", "b") instead of
-// add({"a", "b"}).
 class AsyncClient : public Verbs<AsyncClient> {
  public:
   AsyncClient(const asio::any_io_executor& executor, Options options);

@@ -31,7 +31,7 @@ namespace starling {
 class Client : public Verbs<Client> {
  public:
   explicit Client(Options options);
-  // A template, so that g++ 12 prefers the function above for a braced list of options.
+  // A template, so that a braced list of options selects the constructor above.
   template <int = 0>
   explicit Client(std::string endpoint) : Client(with_endpoint(std::move(endpoint))) {}
   ~Client();  // unfinished calls fail with ErrorCode::closed

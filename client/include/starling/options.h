@@ -31,7 +31,6 @@ struct Trace {
   bool begins = false;
 };
 
-// A function, because g++ 12 refuses a braced list of strings in a statement with co_await.
 inline std::vector<std::string> default_endpoints() { return {"127.0.0.1:7001"}; }
 
 struct Options {
