@@ -2,10 +2,16 @@
 #   docker build -f docker/Dockerfile -t starling .
 # It needs BuildKit or buildah. docker/README.md says how to run it; docker/test builds and tests it without Docker.
 ARG BASE=debian:12-slim
+# With micromamba, ./dev installs g++ and CMake, whose Debian packages are too old.
+ARG MICROMAMBA=mambaorg/micromamba:2
+
+FROM ${MICROMAMBA} AS micromamba
 
 FROM ${BASE} AS build
 ARG JOBS
 WORKDIR /src
+ENV PATH=/src/build/toolchain/bin:$PATH
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY dev ./
 RUN ./dev deps build
 COPY . .

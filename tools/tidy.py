@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy-19 on the given files, in parallel. A header is checked through the sources that include it directly.
+"""Runs clang-tidy-22 on the given files, in parallel. A header is checked through the sources that include it directly.
 
 With --newest N it checks at most N sources, in the order of the files, and only one source for each header. The last line
 then gives the number of sources that were left out.
@@ -51,7 +51,7 @@ def newest(choices, most):
 
 
 def tidy(source):
-    done = subprocess.run(["clang-tidy-19", "-p", "build-tidy", "--quiet", source], capture_output=True, text=True)
+    done = subprocess.run(["clang-tidy-22", "-p", "build-tidy", "--quiet", source], capture_output=True, text=True)
     return source, done.returncode, done.stdout, done.stderr
 
 

@@ -1,5 +1,5 @@
 # An external project that uses the installed client library. It is not part of the main build: run.sh builds it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 
 find_package(starling CONFIG REQUIRED)

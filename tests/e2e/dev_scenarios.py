@@ -8,7 +8,7 @@ import subprocess
 from harness import BIN, ROOT, check, check_contains, check_equal, need_program
 from servers import current_server
 
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(quick LANGUAGES NONE)
 foreach(name kvd kvctl)
   add_custom_command(OUTPUT made-${name} COMMAND ${CMAKE_COMMAND} -E touch made-${name})
@@ -43,7 +43,7 @@ def scenario_dev_run(lab):
     check_contains(done.stderr, "FAILED: made-", "the reason")
 
 
-SMALL_PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+SMALL_PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(small LANGUAGES CXX)
 include({ROOT}/cmake/StarlingFlags.cmake)
 add_compile_options(-Werror=missing-profile -Werror=coverage-mismatch)
@@ -95,7 +95,7 @@ def dev_with_tools(lab, scripts, *arguments):
     """Runs a copy of `dev` that finds only these shell scripts and some basic tools."""
     tools = lab.path / "tools"
     tools.mkdir()
-    for name in "bash cat dirname env grep ln mktemp nproc readlink rm sed tr true".split():
+    for name in "bash cat dirname env grep ln mktemp nproc readlink rm sed sort tr true".split():
         (tools / name).symlink_to(shutil.which(name))
     for name, script in scripts.items():
         (tools / name).write_text(f"#!/bin/bash\n{script}\n")
@@ -111,19 +111,28 @@ def scenario_dev_chooses_packages(lab):
         echo "$@" >installed
         [[ $* =~ DPkg::Path=([^ ]*) ]] && readlink $(PATH=${BASH_REMATCH[1]} type -p invoke-rc.d deb-systemd-invoke) >starters"""
     done = dev_with_tools(lab, {"apt-get": apt_get, "apt-cache": '[[ $2 == libboost-dev ]] && echo "  Candidate: 1.83"',
-                                "dpkg-query": "echo installed cmake", "sudo": '"${@:2}"', "cmake": "", "ninja": "", "c++": ""},
-                          "deps", "build")
+                                "dpkg-query": "echo installed ccache", "sudo": '"${@:2}"', "ninja": "",
+                                "cmake": "echo cmake version 4.10.0", "c++": "echo 'c++ (GCC) 16.1.0'"}, "deps", "build")
     check_equal(done.returncode, 0, f"./dev deps build: {done.stderr}")
-    names = [name for name in (lab.path / "installed").read_text().split() if "boost" in name or name == "cmake"]
+    names = [name for name in (lab.path / "installed").read_text().split() if "boost" in name or name == "ccache"]
     check_equal(names, ["libboost-dev"], "the chosen packages")
     check_equal((lab.path / "starters").read_text().split(), ["/bin/true"] * 2, "the programs that start services")
+
+
+def scenario_old_tools(lab):
+    """without micromamba, `./dev` names each tool that is too old, and the remedy"""
+    done = dev_with_tools(lab, {"c++": "echo 'c++ (Debian 12.2.0-14) 12.2.0'", "cmake": "echo cmake version 4.4.0", "node": "echo v20.20.2"},
+                          "deps", "tools", "node")
+    check_equal(done.returncode, 1, "the exit code")
+    check_equal(re.findall("too old: (.*)", done.stderr), ["g++ 16", "node 26"], "the tools")
+    check_contains(done.stderr, "With micromamba on PATH", "the remedy")
 
 
 def scenario_missing_libraries(lab):
     """without apt, `./dev` and CMake list everything that is missing or too old, with minimum versions"""
     done = dev_with_tools(lab, {"ninja": ""}, "run")
     check_equal(done.returncode, 1, "the exit code of ./dev run")
-    for part in ("not found: cmake c++.", "RocksDB 7.8", "mimalloc 2.0.9"):
+    for part in ("too old: g++ 16", "too old: cmake 4.4", "RocksDB 7.8", "mimalloc 2.0.9"):
         check_contains(done.stderr, part, "./dev run")
     header = lab.path / "usr/include/mimalloc.h"
     header.parent.mkdir(parents=True)

@@ -3,9 +3,10 @@
 import contextlib
 import fcntl
 import pathlib
+import shutil
 import subprocess
 
-from harness import BIN, PIPE_PATIENCE, ROOT, Failed, need_program
+from harness import BIN, PIPE_PATIENCE, ROOT, Failed, Skip
 from redis_py_scenarios import await_cluster_nodes
 
 PROGRAMS = ROOT / "tests" / "npm"
@@ -13,7 +14,8 @@ PROGRAMS = ROOT / "tests" / "npm"
 
 def installed(programs=PROGRAMS):
     """A directory below build/ with the programs and their packages; npm fetches them once for each lock file."""
-    need_program("npm", "npm")
+    if not shutil.which("npm"):
+        raise Skip("npm is not installed (./dev deps tools node)")
     directory = BIN.parent / programs.name
     directory.mkdir(exist_ok=True)
     with open(directory / "lock", "w") as lock:

@@ -1,5 +1,5 @@
 # A project of its own: copy this folder, and build it against an installed library.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(job_service LANGUAGES CXX)
 
 find_package(starling CONFIG REQUIRED)

@@ -1,5 +1,5 @@
 # An external project that builds the client library from a git repository. fetch.sh builds it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(fetched LANGUAGES CXX)
 
 include(FetchContent)
