@@ -32,8 +32,8 @@ std::string address_of(const MemberView& addressed, bool is_sole, Globals global
   for (const std::string& address : addresses) {
     globals.nodes = {address};
     Session session(globals);
-    if (session.client().execute({{.code = CommandCode::status}}) &&
-        session.client().connected_to() == addressed.name) {
+    const auto status = session.client().execute({{.code = CommandCode::status}});
+    if (status && session.client().connected_to() == addressed.name) {
       return address;
     }
   }

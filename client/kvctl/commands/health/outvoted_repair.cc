@@ -54,10 +54,9 @@ std::expected<void, Failure> repair_outvoted(const MemberCheck& member, const st
     return failed(exit_refused, "refused", "a node before 0.4.0 would copy any member",
                   "upgrade it, or run `kvctl repair` there");
   }
-  const auto same = member.check_answerer(session.client());
-  const auto begun =
-      same ? session.client().execute({{.code = CommandCode::repair, .args = {source}}})
-           : std::unexpected(same.error());
+  const auto begun = member.check_answerer(session.client()).and_then([&] {
+    return session.client().execute({{.code = CommandCode::repair, .args = {source}}});
+  });
   if (!begun) {
     return not_repaired(member, describe(begun.error(), "repair", session.where()));
   }
