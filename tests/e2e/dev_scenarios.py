@@ -121,8 +121,8 @@ def scenario_dev_chooses_packages(lab):
 
 def scenario_old_tools(lab):
     """without micromamba, `./dev` names each tool that is too old, and the remedy"""
-    done = dev_with_tools(lab, {"c++": "echo 'c++ (Debian 12.2.0-14) 12.2.0'", "cmake": "echo cmake version 4.4.0", "node": "echo v20.20.2"},
-                          "deps", "tools", "node")
+    tools = {"c++": "echo 'c++ (Debian 12.2.0-14) 12.2.0'", "cmake": "echo cmake version 4.4.0", "node": "echo v20.20.2"}
+    done = dev_with_tools(lab, tools, "deps", "tools", "node")
     check_equal(done.returncode, 1, "the exit code")
     check_equal(re.findall("too old: (.*)", done.stderr), ["g++ 16", "node 26"], "the tools")
     check_contains(done.stderr, "With micromamba on PATH", "the remedy")
