@@ -69,17 +69,17 @@ def run(lab, program, *arguments, flags=()):
 
 
 def scenario_ioredis(lab):
-    """ioredis 5: pipelines, transactions, scans, messages, blocking pops, bytes, and a node that restarts"""
+    """ioredis 6: pipelines, transactions, scans, messages, blocking pops, bytes, and a node that restarts"""
     return run(lab, "ioredis.mjs")
 
 
 def scenario_redis_with_resp2(lab):
-    """redis 5 of npm, RESP2: the same"""
+    """redis 6 of npm, RESP2: the same"""
     return run(lab, "redis.mjs", "2")
 
 
 def scenario_redis_with_resp3(lab):
-    """redis 5 of npm, RESP3: the same"""
+    """redis 6 of npm, RESP3: the same"""
     return run(lab, "redis.mjs", "3")
 
 

@@ -80,7 +80,7 @@ await run({
   async paused_and_removed() {
     await queue.pause();
     const { id } = await queue.add('never', { pieces: 1 });
-    await eventually('the job is known at the other node', async () => (await queue_of_worker.getJobCounts('paused')).paused === 1);
+    await eventually('the job is known at the other node', async () => (await queue_of_worker.getJobCounts('waiting')).waiting === 1);
     await queue.remove(id);
     await queue.resume();
     await queue.obliterate({ force: true });

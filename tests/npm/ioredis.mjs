@@ -1,4 +1,4 @@
-// ioredis 5, which speaks RESP2.
+// ioredis 6, which speaks RESP3.
 import assert from 'node:assert/strict';
 import Redis from 'ioredis';
 import { a, all_bytes, b, eventually, restart, run, times } from './steps.mjs';

@@ -1,4 +1,4 @@
-// redis 5, which speaks RESP2 or RESP3: the third argument says which.
+// redis 6, which speaks RESP2 or RESP3: the third argument says which.
 import assert from 'node:assert/strict';
 import { createClient, RESP_TYPES, WatchError } from 'redis';
 import { a, all_bytes, b, eventually, restart, run, times } from './steps.mjs';
@@ -56,8 +56,7 @@ await run({
     await assert.rejects(r.incr('set'), /WRONGTYPE/);
   },
   async transactions() {
-    assert.deepEqual(await r.multi().set('t', 1).incr('t').hSet('th', { a: 1 }).hGetAll('th').exec(),
-                     ['OK', 2, 1, Object.assign(Object.create(null), { a: '1' })]);
+    assert.deepEqual(await r.multi().set('t', 1).incr('t').hSet('th', { a: 1 }).hGetAll('th').exec(), ['OK', 2, 1, { a: '1' }]);
     await r.watch('t');
     await other.incr('t');
     await assert.rejects(r.multi().set('t', 'lost').exec(), WatchError);
