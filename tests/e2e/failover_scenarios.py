@@ -340,8 +340,7 @@ def scenario_a_name_with_several_addresses(lab):
     shown = "".join(f"10.0.0.{number} starling.example\n" for number in (1, 2, 3))
     check_contains(PAGE.read_text(), shown, PAGE.name)
     (lab.path / "hosts").write_text(re.sub(r"10\.0\.0\.", "127.0.0.", shown))
-    (option,) = re.findall(r"`(NODE_OPTIONS=\S+)`", PAGE.read_text())
-    namespace = ["unshare", "--mount", "env", option, "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', lab.path / "hosts"]
+    namespace = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', lab.path / "hosts"]
     return lose_nodes(lab, nodes, "a DNS name", port, ["starling.example"], namespace)
 
 

@@ -8,7 +8,11 @@ import { createSentinel } from "redis";
 const record = (...words) => appendFileSync(process.env.EVENTS, `${JSON.stringify(words)}\n`);
 const [library, name, ...addresses] = process.argv.slice(2);
 const sentinels = addresses.map((address) => ({ host: address.split(":")[0], port: Number(address.split(":")[1]) }));
-const redis = library === "ioredis" ? new Redis({ sentinels, name, failoverDetector: true }) : createSentinel({ name, sentinelRootNodes: sentinels });
+const sentinelClientOptions = { socket: { socketTimeout: 1000 }, pingInterval: 400 };
+const redis =
+  library === "ioredis"
+    ? new Redis({ sentinels, name, failoverDetector: true })
+    : createSentinel({ name, sentinelRootNodes: sentinels, sentinelClientOptions });
 redis.on("error", (error) => record("error", error.message));
 if (library !== "ioredis") await redis.connect();
 
