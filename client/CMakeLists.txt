@@ -28,7 +28,7 @@ starling_library(starling_client
   DEPS starling_wire starling_tls starling_crdt lib::asio)
 target_include_directories(starling_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include> $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-# g++ 12 does not see that Asio frees its coroutine frames with the function that fits their allocation. In joined sources it also
+# g++ does not see that Asio frees its coroutine frames with the function that fits their allocation. In joined sources it also
 # says that these frames hold types of an anonymous namespace.
 target_compile_options(starling_client PRIVATE "$<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete;-Wno-subobject-linkage>")
 # g++ warns that ThreadSanitizer does not know the fences of Asio's schedulers; it sees the locks beside them.

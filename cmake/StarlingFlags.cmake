@@ -18,7 +18,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # g++ clears and copies structs of some hundred bytes with `rep stos` and `rep movs`, which take long to start.
     add_compile_options(-mstringop-strategy=libcall)
   endif()
-  # g++ 12 reports these inside std::string, std::optional (GCC bug 80635) and boost::container code that is correct;
+  # g++ reports these inside std::string, std::optional (GCC bug 80635) and boost::container code that is correct;
   # AddressSanitizer and clang-tidy check the same.
   set(false_warnings -Wno-restrict -Wno-stringop-overflow -Wno-stringop-overread -Wno-array-bounds -Wno-maybe-uninitialized)
   add_compile_options(${false_warnings})

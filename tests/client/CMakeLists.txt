@@ -27,7 +27,7 @@ starling_test(test_client LABEL unit
     vote_test.cc
     fake_server.cc
   DEPS starling_client starling_cli starling_wire)
-# As in client/CMakeLists.txt: g++ 12 does not see that Asio frees its coroutine frames with the function that fits.
+# As in client/CMakeLists.txt: g++ does not see that Asio frees its coroutine frames with the function that fits.
 target_compile_options(test_client PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 set_source_files_properties(golden_dumps_test.cc PROPERTIES
   COMPILE_DEFINITIONS STARLING_DUMPS="${CMAKE_CURRENT_SOURCE_DIR}/dumps")
