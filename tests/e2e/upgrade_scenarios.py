@@ -118,8 +118,18 @@ class Model:
             list(clients)  # raises their errors
 
 
+def number_of(version):
+    return subprocess.check_output([version / "kvd", "--version"], text=True).split()[-1]
+
+
 def is_first_release(version):
-    return subprocess.check_output([version / "kvd", "--version"], text=True).split()[-1] == "0.1.0"
+    return number_of(version) == "0.1.0"
+
+
+def need_release_before_0_4():
+    """`./dev systems` passes another build of this version as the older one."""
+    if number_of(OLD) not in ("0.1.0", "0.2.0", "0.3.0"):
+        raise SkipAnywhere("the older version has the rules of 0.4.0")
 
 
 def check_streams_beside(old, new, model):
@@ -243,6 +253,7 @@ def scenario_shards_of_both_versions(lab):
 def scenario_wiped_old_node(lab):
     """an old first node that has taken writes on a new disk is refused, also when it dials back"""
     a = new_node(lab, "a", OLD)
+    need_release_before_0_4()
     b = new_node(lab, "b", NEW, a)
     a.ok("set", "price", "10")
     converge(a, b)
@@ -258,6 +269,7 @@ def scenario_one_master_of_both_versions(lab):
     a = new_node(lab, "a", OLD)
     if not has_strong_keys(OLD):
         raise SkipAnywhere("the older version has no Sentinel")
+    need_release_before_0_4()
     nodes = [a, new_node(lab, "b", NEW, a), new_node(lab, "c", OLD, a)]
     a.stop()
     await_master(nodes[1], *nodes[1:])
