@@ -365,11 +365,8 @@ starling_test_target(e2e_rest NEEDS kvd kvctl)
 add_test(NAME e2e_zones COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 3 zone_scenarios)  # they mostly wait
 set_tests_properties(e2e_zones PROPERTIES LABELS e2e TIMEOUT 1500 ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 starling_test_target(e2e_zones NEEDS kvd kvctl)
-# Checks the form of kvbench's output, not its figures.
-add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
-add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep
-set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls e2e_bench
-  e2e_bench_scripts e2e_feed e2e_fitness e2e_shards e2e_strong e2e_strong_waits e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
+set_tests_properties(e2e_cluster e2e_doors e2e_operation e2e_faults e2e_disk e2e_dataset e2e_redis_clients e2e_failover e2e_tls
+  e2e_feed e2e_fitness e2e_shards e2e_strong e2e_strong_waits e2e_strong_libraries e2e_strong_faults PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 set_tests_properties(e2e_shard_transfers e2e_large_values e2e_mirror e2e_edge_operation PROPERTIES LABELS e2e TIMEOUT 1500
   ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
@@ -385,7 +382,15 @@ starling_test_target(e2e_feed NEEDS kvd kvctl example_local_copy live_library_te
 starling_test_target(e2e_failover e2e_faults e2e_faults_tls e2e_fitness e2e_strong_waits NEEDS kvd kvctl fault_shim)
 starling_test_target(e2e_shards e2e_strong e2e_strong_libraries NEEDS kvd kvctl)
 starling_test_target(e2e_strong_faults NEEDS kvd kvctl sim fault_shim)
-starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
+
+if(STARLING_BENCH)
+  # Checks the form of kvbench's output, not its figures.
+  add_test(NAME e2e_bench COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run bench_scenarios)
+  add_test(NAME e2e_bench_scripts COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run -j 4 bench_script_scenarios)  # they mostly sleep
+  set_tests_properties(e2e_bench e2e_bench_scripts PROPERTIES LABELS e2e TIMEOUT 1500 SKIP_RETURN_CODE 77
+    ENVIRONMENT STARLING_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+  starling_test_target(e2e_bench e2e_bench_scripts NEEDS kvbench kvd kvctl)
+endif()
 
 # The budget holds for the optimized code of g++ on x86-64.
 if(TARGET kvbench AND CMAKE_BUILD_TYPE STREQUAL "Release" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
