@@ -93,15 +93,22 @@ std::uint64_t SeedsReport::digest() const {
   return digest;
 }
 
-SeedsReport run_seeds(const SeedsPlan& plan) {
+SeedsReport run_seeds(const SeedsPlan& plan,
+                      const std::function<void(const SeedsReport&)>& progress) {
+  constexpr std::uint64_t seeds_per_worker = 500;
   SeedsReport report;
-  SeedsPlan shared = plan;
-  shared.jobs = std::min(plan.jobs, plan.count);
-  const auto parts =
-      run_in_processes(shared.jobs, shared.jobs,
-                       [&](std::size_t part, std::FILE* out) { run_part(shared, part, out); });
-  for (const WorkerReport& part : parts) {
-    read_part(part, report);
+  SeedsPlan round = plan;
+  for (std::uint64_t done = 0; done < plan.count; done += round.count) {
+    if (done > 0) {
+      progress(report);
+    }
+    round.first = plan.first + done;
+    round.count = std::min(plan.count - done, plan.jobs * seeds_per_worker);
+    round.jobs = std::min(plan.jobs, round.count);
+    const auto work = [&](std::size_t part, std::FILE* out) { run_part(round, part, out); };
+    for (const WorkerReport& part : run_in_processes(round.jobs, round.jobs, work)) {
+      read_part(part, report);
+    }
   }
   return report;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
@@ -29,7 +30,9 @@ struct SeedsReport {
   [[nodiscard]] std::uint64_t digest() const;  // of all traces
 };
 
-// A worker stops at its first complaint.
-[[nodiscard]] SeedsReport run_seeds(const SeedsPlan& plan);
+// Runs the seeds in rounds, and calls `progress` between them. A complaint or a crash ends only the
+// round of its worker, so a long run finds more than the first fault.
+[[nodiscard]] SeedsReport run_seeds(const SeedsPlan& plan,
+                                    const std::function<void(const SeedsReport&)>& progress);
 
 }  // namespace starling::sim

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 
 #include "crdt/mutants.h"
 #include "tests/sim/checkers/linearizability.h"
@@ -136,6 +137,16 @@ void print_failure(std::uint64_t seed, const SeedsPlan& plan, const std::string&
               static_cast<double>(result.virtual_us) / 1e6, complaint.c_str());
 }
 
+void print_progress(const SeedsReport& report) {
+  std::string line = std::to_string(report.digests.size()) + " seeds have run";
+  for (const char* separator = "; failed: ";
+       const auto seed : std::views::keys(report.complaints)) {
+    line += std::exchange(separator, ", ") + std::to_string(seed);
+  }
+  std::puts(line.c_str());
+  std::fflush(stdout);
+}
+
 bool print_coverage(const Coverage& coverage, std::uint64_t seeds) {
   const std::uint64_t wanted = std::clamp<std::uint64_t>(seeds / 20, 1, enough);
   for (const auto& [what, count] : coverage.counts()) {
@@ -158,7 +169,7 @@ int simulate(const Arguments& arguments) {
   if (arguments.trace) {
     print_lines(run_seed({arguments.plan.first, true, arguments.plan.kind}).trace);
   }
-  const SeedsReport report = run_seeds(arguments.plan);
+  const SeedsReport report = run_seeds(arguments.plan, print_progress);
   if (!report.complaints.empty()) {
     const auto& [seed, complaint] = *report.complaints.begin();
     for (const auto& [other, its_complaint] : report.complaints | std::views::drop(1)) {
