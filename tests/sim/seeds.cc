@@ -1,8 +1,10 @@
 #include "tests/sim/seeds.h"
 
 #include <algorithm>
+#include <csignal>
 #include <optional>
 #include <sstream>
+#include <sys/time.h>
 
 #include "crdt/entry.h"
 #include "tests/sim/seed.h"
@@ -25,6 +27,14 @@ std::optional<std::string> complaint_of(const SeedsPlan& plan, const SeedResult&
   return std::nullopt;
 }
 
+constexpr time_t max_cpu_seconds = 300;  // of one seed
+
+// SIGVTALRM ends the process if it uses that much CPU time before the next call.
+void restart_cpu_timer() {
+  const itimerval timer{.it_interval = {}, .it_value = {.tv_sec = max_cpu_seconds, .tv_usec = 0}};
+  setitimer(ITIMER_VIRTUAL, &timer, nullptr);
+}
+
 // Runs the seeds first + part, first + part + jobs, … and prints the results as lines.
 void run_part(const SeedsPlan& plan, std::uint64_t part, std::FILE* out) {
   Coverage coverage;
@@ -34,6 +44,7 @@ void run_part(const SeedsPlan& plan, std::uint64_t part, std::FILE* out) {
     const auto seed = std::to_string(options.seed);
     std::fprintf(out, "begin %s\n", seed.c_str());
     std::fflush(out);  // after a crash the parent process knows the seed
+    restart_cpu_timer();
     const SeedResult result = run_seed(options);
     complaint = complaint_of(plan, result, options);
     std::fprintf(out, "seed %s %s %s %s %s\n", seed.c_str(), std::to_string(result.digest).c_str(),
@@ -78,7 +89,10 @@ void read_part(const WorkerReport& part, SeedsReport& report) {
       }
     }
   }
-  if (part.signal != 0) {
+  if (part.signal == SIGVTALRM) {
+    report.complaints[seed] =
+        "[crash] it has not ended after " + std::to_string(max_cpu_seconds) + " s of CPU time";
+  } else if (part.signal != 0) {
     report.complaints[seed] = "[crash] the process ended by signal " + std::to_string(part.signal);
   }
 }

@@ -408,8 +408,9 @@ std::optional<wire::Response> ask(Cluster& cluster, std::size_t node, Command co
 }
 
 // Waits as long as nodes make progress, because a node with a tiny hold buffer needs many pulls to
-// catch up.
+// catch up. The whole wait has a limit, too: a leader of strong keys never stops writing marks.
 std::string settle(Cluster& cluster) {
+  const std::uint64_t limit_us = cluster.now_us() + 10 * patience_us;
   std::string why = differing(cluster);
   std::uint64_t applied = 0;
   std::uint64_t until_us = cluster.now_us() + patience_us;
@@ -418,7 +419,7 @@ std::string settle(Cluster& cluster) {
     why = differing(cluster);
     if (const std::uint64_t now = entries_applied(cluster); now != applied) {
       applied = now;
-      until_us = cluster.now_us() + patience_us;
+      until_us = std::min(cluster.now_us() + patience_us, limit_us);
     }
   }
   return why;
