@@ -2,7 +2,21 @@
 
 #include <algorithm>
 
+#include "crdt/mutants.h"
+
 namespace starling::replica {
+namespace {
+
+// The entries that are on the disk of another member. For a sole member, those on its own.
+VersionVector durable_elsewhere(Replicator& replicator) {
+  VersionVector durable = replicator.progress().durable_everywhere();
+  for (const Link* link : replicator.links()) {
+    durable.join(link->durable);
+  }
+  return durable;
+}
+
+}  // namespace
 
 LogTruncation::LogTruncation(const Store& store, const Group& group, Replicator& replicator,
                              const Config& config, CheckpointScheduler& checkpoints, Now now)
@@ -28,7 +42,12 @@ bool LogTruncation::is_due(Now now) {
 }
 
 void LogTruncation::run(std::uint64_t needed, Effects& effects, Now now) {
-  const std::uint64_t end = std::min(store_.state_position(), needed);
+  std::uint64_t end = std::min(store_.state_position(), needed);
+  // No member copies a corrupt state, so the log must keep what only this node has (R7.5).
+  if (store_.known_damage().any() && !mutant("corrupt_node_cuts_log")) {
+    const TruncationPoints::Mark* copied = points_.covered(end, durable_elsewhere(replicator_));
+    end = copied != nullptr ? copied->position : 0;
+  }
   // Writes to a few keys fill the log and hardly any memory.
   const std::uint64_t replay_bytes = store_.log_bytes(store_.state_position());
   if (replay_bytes > max_bytes() ||

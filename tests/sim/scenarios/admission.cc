@@ -7,6 +7,7 @@
 #include "crdt/varint.h"
 #include "server/replica/base/facts.h"
 #include "tests/sim/scenarios/scenarios.h"
+#include "tests/sim/scenarios/state_transfers.h"
 #include "tests/sim/scenarios/strong_stage.h"
 #include "tests/sim/world/feed_reader.h"
 #include "wire/restore.h"
@@ -457,6 +458,59 @@ void repair_from_named_member(Stage& stage) {
   }
 }
 
+wire::Result ask_for_repair(Stage& stage, NodeIndex node) {
+  return stage.ask(node, {wire::CommandCode::repair, 0, "", {}, 0});
+}
+
+// Lasts until the next call of `SimNetwork::drop`.
+template <typename Message>
+void drop_all(Stage& stage) {
+  stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& message) {
+    return std::holds_alternative<Message>(message);
+  });
+}
+
+void repair_while_state_is_needed(Stage& stage) {
+  const NodeIndex n0 = stage.node(forgetful);
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.isolate(n1);
+  stage.set(n0, "k", "v");
+  cut_log(stage, n0);
+  drop_all<wire::StateRows>(stage);
+  stage.heal();
+  stage.run(5 * second);
+  expect_text(stage, ask_for_repair(stage, n0), "n1 lacks writes that the log", "R7.5");
+  stage.cluster().network.drop({});
+  stage.settle();
+  expect_text(stage, ask_for_repair(stage, n0), "ok", "R7.5");
+  stage.settle();
+  expect_taken_over(stage, n0);
+  stage.expect_value(n0, "k", "v");
+}
+
+void repair_keeps_log(Stage& stage) {
+  const NodeIndex n0 = stage.node([](replica::Config& config) {
+    forgetful(config);
+    config.checkpoint_age = std::chrono::seconds(2);
+  });
+  const NodeIndex n1 = stage.node();
+  stage.set(n0, "common", "v");
+  stage.settle();
+  drop_all<wire::Push>(stage);
+  stage.set(n0, "k", "v");
+  expect_text(stage, ask_for_repair(stage, n0), "ok", "R7.5");
+  stage.kill(n1);
+  stage.kill(n0);
+  stage.start(n0);
+  stage.run(10 * second);  // for a checkpoint, and the truncation behind it
+  stage.cluster().network.drop({});
+  stage.start(n1);
+  stage.settle();
+  expect_taken_over(stage, n0);
+  stage.expect_value(n1, "k", "v");
+}
+
 void repair_expires_cursors(Stage& stage) {
   const auto keeps_log = [](replica::Config& c) { c.feed_retention = std::chrono::hours(1); };
   stage.node(keeps_log);
@@ -468,7 +522,7 @@ void repair_expires_cursors(Stage& stage) {
   stays.check_copy(0);
   FeedReader moves = stays;
   moves.check_copy(1);
-  stage.ask(0, {wire::CommandCode::repair, 0, "", {}, 0});
+  ask_for_repair(stage, 0);
   stage.run(3 * second);
   for (int turn = 0; turn < 2; ++turn) {
     stays.check_copy(0);
@@ -529,6 +583,11 @@ constexpr std::array of_admission{
              two_wiped_begin_anew},
     Scenario{"repair_from_named_member", "a repair copies the named member, also after a restart",
              repair_from_named_member},
+    Scenario{"repair_while_state_is_needed",
+             "a repair is refused while another member has to copy the state",
+             repair_while_state_is_needed},
+    Scenario{"repair_keeps_log", "a node that awaits its repair keeps the entries that only it has",
+             repair_keeps_log},
     Scenario{"repair_expires_cursors", "a repair expires a cursor, whichever member it has gone to",
              repair_expires_cursors},
     Scenario{"restore_awaits_originals",
