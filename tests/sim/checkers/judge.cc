@@ -26,6 +26,26 @@ Checkers all_checkers() {
 
 std::string full_name(const Checker& checker) { return checker.rule() + " " + checker.property(); }
 
+// The times at which a long command may have run, with the most likely one last.
+std::vector<ExpiryTime> times_of_long_command(const ExpiryTime& asked, const RedisAnswer& answer) {
+  std::vector<ExpiryTime> seen = answer.run->times;
+  seen.insert(seen.begin(), asked);
+  seen.push_back(answer.expiry);  // it may have run once more, and not been long
+  std::vector<ExpiryTime> times;
+  for (auto time = seen.rbegin(); time != seen.rend(); ++time) {
+    // The clock for deadlines follows the wall clock, so a turn may see it a millisecond off.
+    times.insert(times.end(), {{time->ms - 1, time->clocks}, {time->ms + 1, time->clocks}});
+    // The command keeps its time, but reads the latest offsets of other clocks (R4.4).
+    for (auto later = time.base(); later != seen.end(); ++later) {
+      if (later->clocks != std::prev(later)->clocks) {
+        times.push_back({time->ms, later->clocks});
+      }
+    }
+  }
+  times.append_range(seen);
+  return times;
+}
+
 }  // namespace
 
 // ---------------------------------------------------------------- checkers
@@ -166,22 +186,16 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
     Ran ran{was.request, *next.response, {tick.expiry}};
     if (next.redis != nullptr && next.redis->run != nullptr) {
       ran.run = next.redis->run.get();
-      ran.times = ran.run->times;
-      ran.times.insert(ran.times.begin(), was.expiry);
-      ran.times.push_back(next.redis->expiry);  // it may have run once more, and not been long
-      // The clock for deadlines follows the wall clock, so a turn may see it a millisecond off.
-      // The last time stays the last, because it is the most likely one.
-      const std::vector<ExpiryTime> seen_times = ran.times;
-      for (const ExpiryTime& time : seen_times) {
-        ran.times.insert(ran.times.begin(),
-                         {{time.ms - 1, time.clocks}, {time.ms + 1, time.clocks}});
-      }
+      ran.times = times_of_long_command(was.expiry, *next.redis);
     } else if (next.redis != nullptr) {
-      ran.times = {was.expiry,
-                   next.redis->expiry};  // the answer may be noticed later than the command ran
-    } else if (was.tick == node.tick && was.expiry != tick.expiry) {
-      ran.times = {was.expiry,
-                   tick.expiry};  // the command ran when it came, or at the end of this tick
+      // The answer may be noticed later than the command ran.
+      ran.times = {was.expiry, next.redis->expiry};
+    } else if (was.tick != node.tick) {
+      // The command has waited, and may have run just before this tick.
+      ran.times = {{tick.expiry.ms - 1, tick.expiry.clocks}, tick.expiry};
+    } else if (was.expiry != tick.expiry) {
+      // The command ran when it came, or at the end of this tick.
+      ran.times = {was.expiry, tick.expiry};
     }
     ran.by_script = next.redis != nullptr && next.redis->by_script;
     if (!violation_) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <limits>
 #include <ranges>
+#include <set>
 
 #include "crdt/deadline.h"
 #include "tests/sim/base/redis_command.h"
@@ -113,13 +114,15 @@ Answer::Kind Judge::kind_of(const NodeHistory& node, const Ran& ran) {
 // answer is used.
 Oracle::Answer Judge::wanted(const Ran& ran, const Written* entry, const VersionVector& seen) {
   Oracle& oracle = history_.oracle();
-  std::size_t kills = 0;
+  std::multiset<ObjectKey> kills;
   std::map<ObjectKey, std::int64_t> deadlines;
   static const std::vector<Op> none;
   for (const Op& op : entry != nullptr ? entry->entry.ops : none) {
     const auto* kill = std::get_if<Kill>(&op.change);
     const auto* assign = std::get_if<Assign>(&op.change);
-    kills += kill != nullptr && kill->level == ScopeLevel::key ? 1 : 0;
+    if (kill != nullptr && kill->level == ScopeLevel::key) {
+      kills.insert(op.key.object);
+    }
     if (assign != nullptr && op.key.cell.kind() == CellKind::deadline) {
       deadlines[op.key.object] = decode_deadline(assign->bytes);
     }
@@ -142,7 +145,13 @@ Oracle::Answer Judge::wanted(const Ran& ran, const Written* entry, const Version
       return fits(time) || (same(ran.response.results, answer.results) &&
                             (!ran.by_script || answer.deadlines == deadlines));
     };
-    (void)std::ranges::any_of(std::views::reverse(ran.times), gives_them);
+    // A pop of the last element kills its key, too, and the oracle does not count that.
+    const auto kills_no_other = [&](const ExpiryTime& time) {
+      return gives_them(time) && std::ranges::includes(kills, answer.kills);
+    };
+    const auto latest_first = std::views::reverse(ran.times);
+    (void)(std::ranges::any_of(latest_first, kills_no_other) ||
+           std::ranges::any_of(latest_first, gives_them));
   }
   oracle.keep();
   return answer;

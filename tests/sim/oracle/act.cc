@@ -122,7 +122,7 @@ void Act::erase() {
   }
   oracle_.take(key_, view_, [](const Oracle::Atom&) { return true; });
   object_ = {};
-  ++answer_.kills;
+  answer_.kills.insert(key_);
   answer_.wrote = true;
 }
 

@@ -69,7 +69,7 @@ class Oracle {
   struct Answer {
     std::vector<wire::Result> results;  // or one Error
     bool wrote = false;
-    std::size_t kills = 0;                        // of everything under a key
+    std::multiset<ObjectKey> kills;               // of everything under a key
     std::map<ObjectKey, std::int64_t> deadlines;  // the last that the commands gave each key
     bool known = true;            // false: the specification does not know one of the commands
     std::string leaves;           // `shown` of the key after a command that was only tried
