@@ -5,6 +5,7 @@
 
 #include "common/try.h"
 #include "crdt/mutants.h"
+#include "server/replica/replication/seals/salvage.h"
 
 namespace starling::replica {
 namespace {
@@ -114,34 +115,44 @@ std::optional<FeedRefusal> Feed::check_shard(const FeedCursor& cursor) const {
   return FeedRefusal{FeedRefusal::Kind::foreign, "this cursor is of another cluster or shard"};
 }
 
-// No seal covers a process of this node that has left no entry, as after a power cut or with an
-// older copy of the directory. Its writes are lost once every member has reported that it lacks
-// them.
-bool Feed::has_lost_own_writes(const VersionVector& seen) const {
+// Requires a link to every member. False for the origin S, and for a node that is not known yet.
+bool Feed::has_ended(const Origin& origin) const {
+  const Link* const link = replicator_.link_to(origin.node);
+  return is_salvaged_name(origin) || (replicator_.members().find(origin.node) != nullptr &&
+                                      (link == nullptr || link->origin != origin));
+}
+
+// No seal covers a salvaged origin, or a process that has left no entry, as after a power cut or
+// with an older copy of the directory. Their writes are lost once every member has reported that it
+// lacks them.
+bool Feed::has_lost_writes(const VersionVector& seen) const {
   const std::uint64_t self = group_.self().node;
-  VersionVector own;
-  if (seen.sealed_epoch(self) > 0) {
-    own.seal(self, seen.sealed_epoch(self));
-  }
-  for (const auto& [origin, n] : seen.components()) {
-    if (origin.node == self) {
-      own.advance({origin, n});
-    }
-  }
   const Members& members = replicator_.members();
+  const MemberProgress& progress = replicator_.progress();
   const auto peers = std::ranges::count_if(members.all(), [&](const wire::Member& member) {
     return member.node != self && !members.has_left(member.node);
   });
-  return !own.leq(group_.applied()) && replicator_.progress().members_with(own) == 0 &&
-         std::cmp_equal(replicator_.progress().members_with({}), peers) &&
-         !mutant("feed_waits_for_lost_process");
+  if (std::cmp_not_equal(progress.members_with({}), peers) ||
+      mutant("feed_waits_for_lost_process")) {
+    return false;
+  }
+  const auto is_nowhere = [&](const VersionVector& writes) {
+    return !writes.leq(group_.applied()) && progress.members_with(writes) == 0;
+  };
+  VersionVector own_seal;
+  own_seal.seal(self, seen.sealed_epoch(self));
+  return is_nowhere(own_seal) || std::ranges::any_of(seen.components(), [&](const auto& last) {
+           VersionVector writes;
+           writes.advance({last.origin, last.n});
+           return has_ended(last.origin) && is_nowhere(writes);
+         });
 }
 
 // A seal covers all ops of an origin, even those that a power cut has destroyed.
 std::optional<FeedRefusal> Feed::check_seen(const VersionVector& seen) const {
   const VersionVector& applied = group_.applied();
   if (!seen.leq(applied) || group_.has_new_ends()) {
-    return has_lost_own_writes(seen) ? feed_lost_writes() : feed_behind();
+    return has_lost_writes(seen) ? feed_lost_writes() : feed_behind();
   }
   for (const auto& [origin, n] : seen.components()) {
     if (applied.sealed(origin) && ends_.of(origin).value_or(0) < n) {

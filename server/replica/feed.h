@@ -54,7 +54,8 @@ class Feed {
   [[nodiscard]] const shard::Claim* claim() const;
   [[nodiscard]] bool knows_writers(const FeedCursor& cursor) const;
   [[nodiscard]] std::optional<Refusal> check_shard(const FeedCursor& cursor) const;
-  [[nodiscard]] bool has_lost_own_writes(const VersionVector& seen) const;
+  [[nodiscard]] bool has_ended(const Origin& origin) const;
+  [[nodiscard]] bool has_lost_writes(const VersionVector& seen) const;
   [[nodiscard]] std::optional<Refusal> check_seen(const VersionVector& seen) const;
   [[nodiscard]] VersionVector last_ops() const;
   [[nodiscard]] StoreResult<std::optional<Record>> record_at(std::uint64_t position) const;

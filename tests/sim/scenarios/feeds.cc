@@ -120,6 +120,29 @@ void reader_saw_lost_process(Stage& stage) {
   stage.heal();
   stage.start(0);
   stage.run(20 * second);
+  for (const NodeIndex node : {0, 1}) {
+    FeedReader same = reader;
+    same.check_copy(node);
+    expect_resets(stage, same, 1);
+  }
+}
+
+void reader_saw_lost_salvage(Stage& stage) {
+  FeedReader reader = begin_reading(stage, 4);
+  stage.isolate(3);
+  stage.set(3, "k", "lost");
+  stage.run(10 * second);
+  stage.forget(0, 3);
+  stage.heal();
+  stage.run(10 * second);
+  stage.isolate(1);
+  stage.salvage(3, 1);
+  (void)reader.poll(1);
+  stage.kill(1);
+  stage.kill(3);
+  stage.run(10 * second);
+  stage.forget(0, 1);
+  stage.run(10 * second);
   reader.check_copy(0);
   expect_resets(stage, reader, 1);
 }
@@ -200,6 +223,9 @@ constexpr std::array of_feeds{
     Scenario{"reader_saw_lost_process",
              "a cursor expires if a power cut destroys all writes of a process",
              reader_saw_lost_process},
+    Scenario{"reader_saw_lost_salvage",
+             "a cursor expires if the only member with salvaged writes is lost",
+             reader_saw_lost_salvage},
     Scenario{"reader_passes_restarts", "a cursor continues through restarts and seals",
              reader_passes_restarts},
     Scenario{"retention_ends", "the log is kept for --feed-retention, and no longer",
