@@ -619,6 +619,8 @@ constexpr auto all = std::to_array<Mutant>({
            "restored_before_the_plan", 0},
     Mutant{"salvage_unswept", "no sweep follows a salvage", "restored_before_the_plan", 0},
     Mutant{"only_writer_parts", "only the writer of part closes its links", "relayed_part", 0},
+    Mutant{"messages_on_both_links", "a node reads a member link that its sender has given up",
+           "message_behind_part", 0},
     Mutant{"sweep_unconfirmed", "a half sweeps before the other one has parted",
            "other_half_silent", 0},
     Mutant{"other_half_forgotten", "the members of the other half are marked as left",

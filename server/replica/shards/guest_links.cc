@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "crdt/mutants.h"
 #include "server/replica/base/splitmix.h"
 
 namespace starling::replica {
@@ -80,6 +81,11 @@ bool GuestLinks::take(PeerReceived& input, Now now) {
     channels.acknowledged(connection, ack->message_bytes);
   } else if (auto* messages = std::get_if<wire::Messages>(&input.message);
              messages != nullptr && guest.hello) {
+    // The sender has closed its member link. Messages that are still on that link are older.
+    if (const Link* const link = replicator_.link_to(guest.hello->sender.node);
+        link != nullptr && !mutant("messages_on_both_links")) {
+      replicator_.connections().disconnect(*link, now);
+    }
     channels.heard(guest.messages.receive(std::move(*messages)));
     if (guest.messages.is_ack_due()) {
       effects_.sends.push_back({connection, wire::Ack{{}, {}, 0, 0, guest.messages.acknowledge()}});

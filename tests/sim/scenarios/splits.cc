@@ -256,6 +256,29 @@ void member_behind_part(Stage& stage) {
   expect_split_result(stage, "old");
 }
 
+// A large message is still on the member link when its sender parts. Talk checks the order.
+void message_behind_part(Stage& stage) {
+  whole_shard(stage, 3);
+  Cluster& cluster = stage.cluster();
+  cluster.replica(1).channels().listen("news");
+  cluster.network.weather.bytes_per_second = 100'000;
+  cluster.network.drop([](std::size_t from, std::size_t to, const auto& message) {
+    return to == 1 && (hides_parting(from, message) ||
+                       (from == 0 && std::holds_alternative<wire::Push>(message)));
+  });
+  plan_split(stage, 2, {2});
+  stage.run(100 * ms);
+  cluster.replica(2).channels().publish("news", "9999 1 " + std::string(400'000, 'x'), false);
+  stage.run(3 * second);
+  stage.expect(stage.view(2).shard->claim.epoch() == 2 && stage.view(1).shard->claim.epoch() == 1,
+               "sim", "n2 has not parted before n1");
+  cluster.replica(2).channels().publish("news", "9999 2", false);
+  stage.run(2 * second);
+  stage.expect(cluster.talk().last_heard(1, 9999, "news") == 2, "R11.6",
+               "the message of the other half has not arrived");
+  expect_split_result(stage, "old");
+}
+
 void power_cut_after_part(Stage& stage) {
   whole_shard(stage, 3);
   stage.isolate(1);
@@ -325,6 +348,8 @@ constexpr std::array of_splits = {
     Scenario{"member_behind_part",
              "a member that lacks part carries no facts or promises to the other half",
              member_behind_part},
+    Scenario{"message_behind_part", "published messages keep their order when the halves part",
+             message_behind_part},
     Scenario{"power_cut_after_part", "a published claim survives a power cut",
              power_cut_after_part},
     Scenario{"sweep_of_many_keys", "the sweep deletes many keys and large ones",
