@@ -203,7 +203,7 @@ class FinalChecks {
   // Requests digests like `kvctl verify`.
   void digests() {
     for (const std::size_t node : members_) {
-      const auto status = one(node, {CommandCode::status, 0, "", {}, 1});
+      const auto status = status_at_equal_versions(node);
       if (!status) {
         return;
       }
@@ -325,6 +325,20 @@ class FinalChecks {
   std::optional<wire::Result> one(std::size_t node, const Command& command) {
     const auto answers = all(node, {command});
     return answers.empty() ? std::nullopt : std::optional(answers.front());
+  }
+
+  // Asks again if a node has written meanwhile, such as a late seal or a delete of tombstones.
+  std::optional<wire::Result> status_at_equal_versions(std::size_t node) {
+    constexpr int max_attempts = 4;
+    for (int attempt = 1;; ++attempt) {
+      auto status = one(node, {CommandCode::status, 0, "", {}, 1});
+      const auto* json = status ? std::get_if<std::string>(&*status) : nullptr;
+      if (json == nullptr || !json->contains(R"("version_equal":false)") ||
+          attempt == max_attempts) {
+        return status;
+      }
+      (void)settle(cluster_);
+    }
   }
 
   std::vector<std::string> pages(std::size_t node, CommandCode code, std::int64_t number,
