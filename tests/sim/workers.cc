@@ -30,9 +30,10 @@ std::pair<int, pid_t> begin(std::size_t part,
   if (pid == 0) {
     close(ends[0]);
     std::FILE* out = fdopen(ends[1], "w");
-    work(part, out);
+    // An exception must end the worker by a signal, or the parent would take it for a success.
+    [&]() noexcept { work(part, out); }();
     std::fclose(out);
-    _exit(0);
+    std::exit(0);  // not _exit: a build that records a profile writes it now
   }
   close(ends[1]);
   return {ends[0], pid};

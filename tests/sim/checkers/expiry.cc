@@ -21,7 +21,9 @@ class AsTheWriterSaid final : public Checker {
       : Checker("TTL", "a key lives as long as its writer said, whatever any clock shows") {}
 
   void heard(NodeHistory& node, replica::ConnectionId, const wire::PeerMessage& message) override {
-    if (const auto* hello = std::get_if<wire::Hello>(&message)) {
+    // A process on a copy of the same directory is refused before its clock is read.
+    if (const auto* hello = std::get_if<wire::Hello>(&message);
+        hello != nullptr && hello->node != node.id) {
       heard_[node.self].insert(hello->origin);
     }
   }

@@ -193,9 +193,12 @@ void Act::set_string(const std::string& text, bool keep_deadline) {
 }
 
 Act::Number Act::string() const {
+  if (!is_bitmap()) {
+    return object_.string;
+  }
   Number of_bitmap;
   of_bitmap.winner = object_.bitmap.text();
-  return is_bitmap() ? of_bitmap : object_.string;
+  return of_bitmap;
 }
 
 // ---------------------------------------------------------------- bitmaps
