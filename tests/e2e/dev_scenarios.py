@@ -128,6 +128,28 @@ def scenario_old_tools(lab):
     check_contains(done.stderr, "With micromamba on PATH", "the remedy")
 
 
+def configure(lab, *options):
+    return subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", lab.path / "build", *options], capture_output=True, text=True,
+                          timeout=300, env={"STARLING_ARCHIVES": str(BIN.parent), **os.environ})
+
+
+def scenario_old_compiler(lab):
+    """CMake refuses an old g++, and names the remedy"""
+    compiler = lab.path / "g++"
+    compiler.write_text('#!/bin/sh\nexec g++ -w -U__GNUC__ -D__GNUC__=15 "$@"\n')
+    compiler.chmod(0o755)
+    done = configure(lab, f"-DCMAKE_CXX_COMPILER={compiler}")
+    check_equal(done.returncode, 1, "the exit code of CMake")
+    for part in (f"needs g++ 16 or later, but {compiler} is 15.", "environment variable CXX"):
+        check_contains(" ".join(done.stderr.split()), part, "CMake")
+
+
+def scenario_tests_without_benchmarks(lab):
+    """CMake configures the tests without the benchmarks"""
+    done = configure(lab, "-DSTARLING_BENCH=OFF")
+    check_equal(done.returncode, 0, f"the exit code of CMake: {done.stderr}")
+
+
 def scenario_missing_libraries(lab):
     """without apt, `./dev` and CMake list everything that is missing or too old, with minimum versions"""
     done = dev_with_tools(lab, {"ninja": ""}, "run")
@@ -137,8 +159,7 @@ def scenario_missing_libraries(lab):
     header = lab.path / "usr/include/mimalloc.h"
     header.parent.mkdir(parents=True)
     header.write_text("#define MI_MALLOC_VERSION 205\n")
-    done = subprocess.run(["cmake", "-G", "Ninja", "-S", ROOT, "-B", lab.path / "build", f"-DCMAKE_FIND_ROOT_PATH={lab.path}",
-                           "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY"], capture_output=True, text=True, timeout=120)
+    done = configure(lab, f"-DCMAKE_FIND_ROOT_PATH={lab.path}", "-DCMAKE_FIND_ROOT_PATH_MODE_INCLUDE=ONLY")
     check_equal(done.returncode, 1, "the exit code of CMake")
     for part in ("RocksDB 7.8 or later: no header", "zstd 1.5 or later", f"mimalloc 2.0.9 or later: {header} is too old"):
         check_contains(done.stderr, part, "CMake")

@@ -2,12 +2,13 @@
 
 import concurrent.futures
 import contextlib
+import re
 import signal
 import subprocess
 import time
 
 from certificates import Authority
-from harness import PATIENCE, check, check_contains, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
+from harness import PATIENCE, ROOT, check, check_contains, check_equal, count_up, cut_off, eventually, freeze, need_redis_py
 from node_client_scenarios import installed
 from resp_client import NIL_ARRAY, Closed, Connection
 from shards import ShardedCluster, ask
@@ -87,8 +88,10 @@ def scenario_predis(lab):
 
 
 def scenario_node_redis_leaves_a_hung_master(lab):
-    """node-redis moves on when the master hangs, although that node was its first Sentinel"""
+    """with the options of the manual, node-redis moves on when the master hangs, although that node was its first Sentinel"""
     program = installed() / "sentinel.mjs"
+    options = re.search("`sentinelClientOptions: (.*?)`", (ROOT / "docs/guide/failover.md").read_text())[1]
+    check_contains(program.read_text(), f"sentinelClientOptions = {options};", "the options of the manual")
     a, b, c = nodes = lab.cluster("a", "b", "c")
     await_master(a, *nodes)
     with Phase(lab, "faults") as phase:
