@@ -20,11 +20,21 @@ class AsTheWriterSaid final : public Checker {
   AsTheWriterSaid()
       : Checker("TTL", "a key lives as long as its writer said, whatever any clock shows") {}
 
-  void heard(NodeHistory& node, replica::ConnectionId, const wire::PeerMessage& message) override {
-    // A process on a copy of the same directory is refused before its clock is read.
-    if (const auto* hello = std::get_if<wire::Hello>(&message);
-        hello != nullptr && hello->node != node.id) {
-      heard_[node.self].insert(hello->origin);
+  void heard(NodeHistory& node, replica::ConnectionId connection,
+             const wire::PeerMessage& message) override {
+    if (const auto* hello = std::get_if<wire::Hello>(&message)) {
+      hellos_[{node.self, connection}] = hello->origin;
+    }
+  }
+  // A node reads no clock of a peer that it refuses. Its first heartbeat shows that it accepts one.
+  void sending(NodeHistory& node, const std::vector<replica::Send>& sends,
+               const replica::Config&) override {
+    for (const auto& [connection, message] : sends) {
+      if (std::holds_alternative<wire::Heartbeat>(message)) {
+        if (const auto hello = hellos_.extract({node.self, connection})) {
+          heard_[node.self].insert(hello.mapped());
+        }
+      }
     }
   }
 
@@ -82,6 +92,8 @@ class AsTheWriterSaid final : public Checker {
   }
 
   std::map<Origin, std::set<Origin>> heard_;  // processes whose clock each process has heard
+  // The senders of Hellos that are not accepted yet, by receiver and connection.
+  std::map<std::pair<Origin, replica::ConnectionId>, Origin> hellos_;
 };
 
 class SparesNewerValues final : public Checker {
