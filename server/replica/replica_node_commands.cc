@@ -53,15 +53,8 @@ ConflictQuery conflict_query(const wire::Command& command) {
 }
 
 // True if the peer lacks entries that our log no longer has. An unreadable log counts as complete.
-bool needs_our_state(const Link& peer, const Group& group, const VersionVector& floor) {
-  return !floor.leq(peer.durable) ||
-         std::ranges::any_of(group.applied().components(), [&](const auto& last) {
-           if (peer.durable.covers({last.origin, last.n})) {
-             return false;
-           }
-           const auto next = group.log().read(last.origin, peer.durable.at(last.origin), last.n, 1);
-           return next && next->below_floor;
-         });
+bool needs_our_state(const Link& peer, const Feed& feed, const VersionVector& floor) {
+  return !floor.leq(peer.durable) || !feed.reaches(peer.durable).value_or(true);
 }
 
 wire::Result forget_members(Replicator& replicator, const wire::Command& command, Now now) {
@@ -295,7 +288,7 @@ wire::Result Replica::Impl::repair(const wire::Command& command) {
   // No member copies a state that awaits its repair, so both nodes would wait for ever (R7.5).
   for (const Link* link : replicator_.links()) {
     if ((*source == 0 || link->node == *source) && !damage_.is_noted() &&
-        needs_our_state(*link, *group_, replicator_.progress().floor()) &&
+        needs_our_state(*link, feed(), replicator_.progress().floor()) &&
         !mutant("repair_before_copy")) {
       return wire::Error{wire::ErrorCode::refused,
                          link->name +
