@@ -462,14 +462,6 @@ wire::Result ask_for_repair(Stage& stage, NodeIndex node) {
   return stage.ask(node, {wire::CommandCode::repair, 0, "", {}, 0});
 }
 
-// Lasts until the next call of `SimNetwork::drop`.
-template <typename Message>
-void drop_all(Stage& stage) {
-  stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& message) {
-    return std::holds_alternative<Message>(message);
-  });
-}
-
 void repair_while_state_is_needed(Stage& stage) {
   const NodeIndex n0 = stage.node(forgetful);
   const NodeIndex n1 = stage.node();
@@ -477,11 +469,13 @@ void repair_while_state_is_needed(Stage& stage) {
   stage.isolate(n1);
   stage.set(n0, "k", "v");
   cut_log(stage, n0);
-  drop_all<wire::StateRows>(stage);
+  stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& message) {
+    return std::holds_alternative<wire::StateRows>(message);
+  });
   stage.heal();
   stage.run(5 * second);
   expect_text(stage, ask_for_repair(stage, n0), "n1 lacks writes that the log", "R7.5");
-  stage.cluster().network.drop({});
+  drop_nothing(stage);
   stage.settle();
   expect_text(stage, ask_for_repair(stage, n0), "ok", "R7.5");
   stage.settle();
@@ -497,14 +491,14 @@ void repair_keeps_log(Stage& stage) {
   const NodeIndex n1 = stage.node();
   stage.set(n0, "common", "v");
   stage.settle();
-  drop_all<wire::Push>(stage);
+  drop_entries(stage, n0, n1);
   stage.set(n0, "k", "v");
   expect_text(stage, ask_for_repair(stage, n0), "ok", "R7.5");
   stage.kill(n1);
   stage.kill(n0);
   stage.start(n0);
   stage.run(10 * second);  // for a checkpoint, and the truncation behind it
-  stage.cluster().network.drop({});
+  drop_nothing(stage);
   stage.start(n1);
   stage.settle();
   expect_taken_over(stage, n0);
