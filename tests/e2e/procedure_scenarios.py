@@ -59,8 +59,9 @@ def scenario_verify_and_repair(lab):
     a, b = lab.cluster("a", "b")
     ask(a, "INCR n")
     a.wait_converged()
-    verify, _, *repairs = manual.commands(section("Corrupt data"))
-    for count, repair in enumerate(repairs, 1):
+    verify, _, repair_by_majority, repair_by_name, wait = manual.commands(section("Corrupt data"))
+    for count, repair in enumerate([repair_by_majority, repair_by_name], 1):
+        run_once_possible(a, wait)
         run_once_possible(a, repair, {"NODE": b.doors["client"], "NAME": "a"})
         eventually(lambda n=count: b.metrics()["starling_state_syncs_total"] == n and b.is_ready(), "b has copied the state")
     run_once_possible(a, verify)
