@@ -471,13 +471,15 @@ void Act::replace_in_list(std::size_t place, const std::string& value) {
 
 // ---------------------------------------------------------------- databases
 
+// FLUSHALL needs no entry if there is nothing to remove.
 void Act::flush(std::optional<std::uint8_t> db) {
+  answer_.wrote = answer_.wrote || db.has_value() || !oracle_.entry(view_.pending).is_temporary;
   for (const auto& [key, atoms] : oracle_.by_key_) {
     if (db ? key.db == *db : key.db != internal_db) {
+      answer_.wrote = answer_.wrote || oracle_.look(atoms, view_).has_any();
       oracle_.take(key, view_, [](const Oracle::Atom&) { return true; });
     }
   }
-  answer_.wrote = true;
 }
 
 // Expired keys count until a node has deleted them.

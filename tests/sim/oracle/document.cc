@@ -24,7 +24,10 @@ const Document::Value* Document::child(std::uint64_t container, const std::strin
 
 std::vector<const Document::Value*> Document::children(const Value& value) const {
   std::vector<const Value*> found;
-  if ((value.text == "{" || value.text == "[") && latest_.contains(value.place.id)) {
+  // The judge also tries times at which the request did not run. A container may then get the
+  // placement of a scalar, whose ID is that of the key.
+  if ((value.text == "{" || value.text == "[") && value.place.id != 0 &&
+      latest_.contains(value.place.id)) {
     for (const auto& [step, child] : latest_.at(value.place.id)) {
       found.push_back(&child);
     }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "crdt/types/stream_group.h"
+#include "crdt/types/string.h"
 #include "tests/sim/base/redis_command.h"
 #include "tests/sim/oracle/act.h"
 
@@ -55,36 +56,26 @@ bool Oracle::shows(const View& view, const Atom& atom) const {
          std::ranges::none_of(atom.taken_by, [&](EntryId taker) { return sees(view, taker); });
 }
 
-namespace {
-
-// SETBIT may leave a text like "01". INCR refuses it, but it is a float, so concurrent increments
-// add to it.
-std::optional<std::int64_t> base_of(const std::optional<std::string>& winner, bool incremented) {
-  std::string text = winner.value_or("0");
-  while (incremented && text.size() > 1 && text[0] == '0' && text[1] != '-') {
-    text.erase(0, 1);
-  }
-  return as_integer(text);
-}
-
-}  // namespace
-
+// SETBIT may leave a text like "01" or ".5". INCR refuses it, but it is a float, so concurrent
+// increments add to it.
 std::optional<std::string> Oracle::Number::text() const {
   if (!incremented) {
     return winner;
   }
-  const auto base = base_of(winner, incremented);
-  return base ? std::to_string(clamped(*base + sum)) : *winner;
+  if (const auto base = as_integer(winner.value_or("0"))) {
+    return std::to_string(clamped(*base + sum));
+  }
+  const auto real = parse_decimal(*winner);
+  return real ? format_real(*real + DoubleDouble{static_cast<double>(sum)}) : *winner;
 }
 
 std::optional<std::int64_t> Oracle::Number::integer() const {
-  const auto base = base_of(winner, incremented);
-  return base ? std::optional(clamped(*base + sum)) : std::nullopt;
+  return as_integer(text().value_or("0"));
 }
 
 std::int64_t Oracle::Number::integer_after(std::int64_t delta) const {
-  const auto base = base_of(winner, incremented);
-  return clamped(base.value_or(0) + sum + delta);
+  const auto base = as_integer(winner.value_or("0"));
+  return clamped(base ? *base + sum + delta : Int128{integer().value_or(0)} + delta);
 }
 
 bool Oracle::Object::has(ObjectType type) const {
@@ -454,6 +445,7 @@ Oracle::Answer Oracle::execute(const std::vector<Command>& commands, const Versi
     entry.origin.epoch = UINT32_MAX;  // no node has seen it
     entry.last = UINT64_MAX;
     entry.hlc = UINT64_MAX;
+    entry.is_temporary = true;
     as = add_entry(std::move(entry));
   }
   const View view{&seen, time, as};

@@ -54,6 +54,7 @@ struct OracleEntry {
   std::vector<std::string> positions{};
   bool makes_bitmap = false;            // never before disk format 4
   std::vector<Placement> placements{};  // of the JSON values that it wrote, in its order
+  bool is_temporary = false;            // stands in for a request that wrote no entry
 };
 
 // The specification. Each command adds *atoms*, for example "this value was set", and removes
