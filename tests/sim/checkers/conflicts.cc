@@ -173,6 +173,12 @@ class TrueConflicts final : public Checker {
     if (lost.op->key != line.cell || !std::holds_alternative<Increment>(lost.op->change)) {
       return "no increment has lost";
     }
+    // The winner may have seen a reset of a forgotten member that the cluster never accepted.
+    if (std::ranges::any_of(won.entry->deps.components(), [&](const auto& last) {
+          return history().beyond_its_end({last.origin, last.n});
+        })) {
+      return "";
+    }
     for (const Written* written = history().holding(line.lost.dot); written != nullptr;
          written = history().beginning_at({written->entry.origin, written->last().n + 1})) {
       for (std::size_t i = 0; i < written->entry.ops.size(); ++i) {

@@ -191,8 +191,11 @@ void Judge::answer_all(NodeHistory& node, const Tick& tick) {
       // The answer may be noticed later than the command ran.
       ran.times = {was.expiry, next.redis->expiry};
     } else if (was.tick != node.tick) {
-      // The command has waited, and may have run just before this tick.
-      ran.times = {{tick.expiry.ms - 1, tick.expiry.clocks}, tick.expiry};
+      // The command has waited, and may have run just before this tick, or before a message of this
+      // tick changed the offsets of other clocks.
+      ran.times = {{tick.expiry.ms - 1, tick.expiry.clocks},
+                   {tick.expiry.ms, was.expiry.clocks},
+                   tick.expiry};
     } else if (was.expiry != tick.expiry) {
       // The command ran when it came, or at the end of this tick.
       ran.times = {was.expiry, tick.expiry};
