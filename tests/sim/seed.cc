@@ -237,15 +237,13 @@ class Seed {
   // Waits until no node is refused, damaged or half replaced. A node that has just started may
   // still be refused later (seed 3486).
   void wait_for_operator() {
-    constexpr std::uint64_t patience_us = 300 * second;
     cluster_.run_for(has_operator() ? 5 * second : 0);
-    const std::uint64_t until_us = cluster_.now_us() + patience_us;
-    while (!cluster_.failed() && !operator_.busy_with().empty()) {
-      if (cluster_.now_us() > until_us) {
-        cluster_.judge().complain(
-            "liveness", "everything has healed, and nothing helps " + operator_.busy_with());
-      }
-      cluster_.run_for(second);
+    // If its hold buffer is smaller than the answer to a pull, a node gains only a few entries with
+    // each timeout. So a new member may need many minutes.
+    const std::string patient =
+        run_while(cluster_, [&] { return operator_.busy_with(); }, 300 * second);
+    if (!patient.empty()) {
+      cluster_.judge().complain("liveness", "everything has healed, and nothing helps " + patient);
     }
   }
 

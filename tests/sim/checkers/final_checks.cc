@@ -423,20 +423,25 @@ std::optional<wire::Response> ask(Cluster& cluster, std::size_t node, Command co
 
 // Waits as long as nodes make progress, because a node with a tiny hold buffer needs many pulls to
 // catch up. The whole wait has a limit, too: a leader of strong keys never stops writing marks.
-std::string settle(Cluster& cluster) {
-  const std::uint64_t limit_us = cluster.now_us() + 10 * patience_us;
-  std::string why = differing(cluster);
+std::string run_while(Cluster& cluster, const std::function<std::string()>& problem,
+                      std::uint64_t timeout_us) {
+  const std::uint64_t limit_us = cluster.now_us() + 10 * timeout_us;
+  std::string why = problem();
   std::uint64_t applied = 0;
-  std::uint64_t until_us = cluster.now_us() + patience_us;
+  std::uint64_t until_us = cluster.now_us() + timeout_us;
   while (!why.empty() && !cluster.failed() && cluster.now_us() < until_us) {
     cluster.run_for(second);
-    why = differing(cluster);
+    why = problem();
     if (const std::uint64_t now = entries_applied(cluster); now != applied) {
       applied = now;
-      until_us = std::min(cluster.now_us() + patience_us, limit_us);
+      until_us = std::min(cluster.now_us() + timeout_us, limit_us);
     }
   }
   return why;
+}
+
+std::string settle(Cluster& cluster) {
+  return run_while(cluster, [&] { return differing(cluster); }, patience_us);
 }
 
 void check_at_the_end(Cluster& cluster) {

@@ -294,12 +294,13 @@ void Faults::restore_directory() {
   });
 }
 
-// True if another node knows all ended processes and their last ops. Otherwise a second seal could
-// end at earlier ops (seed 5172).
+// True if another member knows all ended processes and their last ops. Otherwise a second seal
+// could end at earlier ops (seed 5172).
 bool Faults::may_be_lost(std::size_t node) const {
   const VersionVector applied = cluster_.view(node).applied;
   for (std::size_t other = 0; other < cluster_.size(); ++other) {
-    if (other != node && cluster_.up(other) && cluster_.view(other).ready) {
+    if (other != node && cluster_.up(other) && cluster_.view(other).ready &&
+        lists(cluster_, node, cluster_.view(other).node)) {
       const VersionVector there = cluster_.view(other).applied;
       if (std::ranges::all_of(applied.seals(), [&](const auto& seal) {
             return there.sealed_epoch(seal.node) >= seal.epoch;

@@ -77,11 +77,6 @@ class Salvage : public std::enable_shared_from_this<Salvage> {
   std::uint64_t turn_ = 0;  // number of the current request; answers to earlier ones are ignored
 };
 
-bool lists(const Cluster& cluster, std::size_t node, std::uint64_t id) {
-  return std::ranges::any_of(cluster.view(node).peers,
-                             [&](const replica::PeerView& peer) { return peer.node == id; });
-}
-
 bool is_refused(const Cluster& cluster, std::size_t node) {
   if (!cluster.up(node)) {
     return false;
@@ -121,6 +116,11 @@ bool forget(Cluster& cluster, std::uint64_t id) {
   return somebody_waits;
 }
 
+bool lists(const Cluster& cluster, std::size_t node, std::uint64_t id) {
+  return std::ranges::any_of(cluster.view(node).peers,
+                             [&](const replica::PeerView& peer) { return peer.node == id; });
+}
+
 bool runs(const Cluster& cluster, std::uint64_t id) {
   for (std::size_t node = 0; node < cluster.size(); ++node) {
     if (cluster.up(node) && cluster.view(node).node == id) {
@@ -135,6 +135,14 @@ bool runs(const Cluster& cluster, std::uint64_t id) {
 void Operator::schedule(std::uint64_t within_us) {
   for (std::uint64_t i = random_.between(1, 3); i > 0; --i) {
     cluster_.after(random_.below(within_us), [this] { act(); });
+  }
+}
+
+// A wiped disk alone may get a node refused: one that has joined through the lost member.
+void Operator::begin_nothing_more() {
+  over_ = true;
+  if (!busy_with().empty() && !std::exchange(looks_, true)) {
+    look_after_refused();
   }
 }
 

@@ -21,6 +21,8 @@ void salvage(Cluster& cluster, std::size_t from, std::size_t to, Salvaged done);
 bool forget(Cluster& cluster, std::uint64_t id);
 // True if a running process has this node id.
 [[nodiscard]] bool runs(const Cluster& cluster, std::uint64_t id);
+// True if the running node counts this node id as a member.
+[[nodiscard]] bool lists(const Cluster& cluster, std::size_t node, std::uint64_t id);
 
 // Causes and repairs accidents: damaged directories, copied directories with two processes, members
 // that are forgotten and return. Every accident is repaired: then all nodes are members again, and
@@ -30,7 +32,7 @@ class Operator {
   Operator(Cluster& cluster, std::uint64_t seed) : cluster_(cluster), random_(seed) {}
 
   void schedule(std::uint64_t within_us);
-  void begin_nothing_more() { over_ = true; }
+  void begin_nothing_more();
   // The repairs that have not ended; empty if there are none.
   [[nodiscard]] std::string busy_with() const;
 
