@@ -293,7 +293,8 @@ wire::Result Replica::Impl::repair(const wire::Command& command) {
       return wire::Error{wire::ErrorCode::refused,
                          link->name +
                              " lacks writes that the log of this node no longer has; run `kvctl "
-                             "wait converged`, and then repeat the repair"};
+                             "wait converged`, and then repeat the repair",
+                         wire::ErrorReason::no_repair_source};
     }
   }
   if (!transfer_.repair(*source)) {

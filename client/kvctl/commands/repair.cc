@@ -124,8 +124,8 @@ int run_repair(Session& session, const Invocation& call) {
     Failure failure = describe(done.error(), "repair", session.where());
     failure.cause = "a repair needs the state of another member";
     failure.advice =
-        "start another member; a sole member needs `kvctl restore` of a backup into an empty "
-        "directory";
+        "start another member, or let it catch up; a sole member needs `kvctl restore` of a backup "
+        "into an empty directory";
     return fail(globals, failure);
   }
   if (!done) {

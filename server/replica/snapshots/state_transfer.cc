@@ -161,8 +161,8 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
   if (std::exchange(source_changed_, false)) {
     effects.facts.push_back({std::string(fact_repair_source), encode_node_ids({repair_source_})});
   }
-  if (transfer_ != nullptr && replaces() && transfer_->step != Step::comparing &&
-      repair_source_ != 0 && repair_source_ != transfer_->node) {
+  if (transfer_ != nullptr && replaces() && transfer_->step != Step::comparing && awaits_repair() &&
+      repair_source_ != transfer_->node) {
     end();
   }
   if (!replicator_.connections().refused_for_good().empty()) {
@@ -293,9 +293,14 @@ void StateTransfer::guard_strong_keys() {
       });
 }
 
+// False for 0, and for a node that is forgotten or has gone to the other half of a split.
+bool StateTransfer::may_be_source(std::uint64_t node) const {
+  return node != 0 && !replicator_.members().has_left(node) &&
+         (!group_.shard().has_departed(node) || mutant("repair_awaits_other_half"));
+}
+
 std::vector<const Link*> StateTransfer::replacements(std::uint64_t source) const {
-  const bool takes_any =
-      source == 0 || replicator_.members().has_left(source) || mutant("repair_takes_any_source");
+  const bool takes_any = !may_be_source(source) || mutant("repair_takes_any_source");
   std::vector<const Link*> links = replicator_.links();
   std::erase_if(links, [&](const Link* link) {
     return !link->ready || (!takes_any && link->node != source);
@@ -313,9 +318,7 @@ bool StateTransfer::repair(std::uint64_t source) {
   return true;
 }
 
-bool StateTransfer::awaits_repair() const {
-  return repair_source_ != 0 && !replicator_.members().has_left(repair_source_);
-}
+bool StateTransfer::awaits_repair() const { return may_be_source(repair_source_); }
 
 void StateTransfer::announce_repair(Now now) {
   if (owes_announcement_ && !group_.full() &&

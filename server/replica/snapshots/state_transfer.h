@@ -71,7 +71,7 @@ class StateTransfer {
   // Has our state replaced by that of this member, also after a restart; 0: of any. False, without
   // an effect, if no such member is connected and ready.
   [[nodiscard]] bool repair(std::uint64_t source);
-  // True until the state of a named member has come, or that member is forgotten.
+  // True until the state of a named member has come, or that member has left.
   [[nodiscard]] bool awaits_repair() const;
   // After a replacement, writes the entry that expires the cursors of the feed (R13.2). Call it
   // before the record of the tick is taken.
@@ -107,6 +107,7 @@ class StateTransfer {
   [[nodiscard]] bool settled(const Effects& effects);
   void give_up(const std::string& why, Now now);
   void end();
+  [[nodiscard]] bool may_be_source(std::uint64_t node) const;
   [[nodiscard]] std::vector<const Link*> replacements(std::uint64_t source) const;
   void guard_strong_keys();
 

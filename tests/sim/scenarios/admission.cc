@@ -458,6 +458,20 @@ void repair_from_named_member(Stage& stage) {
   }
 }
 
+void repair_source_forgotten(Stage& stage) {
+  add_nodes(stage, 3);
+  stage.set(0, "k", "v");
+  stage.settle();
+  const std::string source = std::to_string(stage.view(2).node);
+  expect_text(stage, stage.ask(0, {wire::CommandCode::repair, 0, "", {"n2"}, 0}), "ok", "R7.5");
+  stage.kill(2);
+  stage.run(10 * second);
+  expect_text(stage, stage.ask(1, {wire::CommandCode::forget, 0, "", {source}, 0}), "ok", "R8.2");
+  stage.run(60 * second);
+  stage.expect(stage.view(0).ready, "R7.5", "n0 waits for a forgotten member");
+  expect_taken_over(stage, 0);
+}
+
 wire::Result ask_for_repair(Stage& stage, NodeIndex node) {
   return stage.ask(node, {wire::CommandCode::repair, 0, "", {}, 0});
 }
@@ -577,6 +591,8 @@ constexpr std::array of_admission{
              two_wiped_begin_anew},
     Scenario{"repair_from_named_member", "a repair copies the named member, also after a restart",
              repair_from_named_member},
+    Scenario{"repair_source_forgotten", "a repair copies another member if its source is forgotten",
+             repair_source_forgotten},
     Scenario{"repair_while_state_is_needed",
              "a repair is refused while another member has to copy the state",
              repair_while_state_is_needed},

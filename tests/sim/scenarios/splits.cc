@@ -38,6 +38,23 @@ void split_without_member(Stage& stage) {
   expect_split_result(stage, "late");
 }
 
+// n2 waits for the state of n0 when their halves part, and n3 moves with it.
+void repair_in_split(Stage& stage) {
+  whole_shard(stage, 4);
+  stage.cluster().network.drop([](std::size_t from, std::size_t, const auto& message) {
+    return from == 0 && std::holds_alternative<wire::StateRows>(message);
+  });
+  stage.isolate(1);
+  plan_split(stage, 0, {2, 3});
+  stage.run(second);
+  expect_text(stage, stage.ask(2, {wire::CommandCode::repair, 0, "", {"n0"}, 0}), "ok", "R7.5");
+  stage.heal();
+  stage.run(90 * second);
+  stage.expect(stage.view(2).ready, "R7.5", "n2 waits for a member of the other half");
+  finish_split(stage, {0, 1, 2, 3});
+  expect_owned(stage, 2, moved_key, "old");
+}
+
 void write_behind_confirmation(Stage& stage) {
   whole_shard(stage, 3);
   drop_entries(stage, 1, std::nullopt);
@@ -318,6 +335,8 @@ void sweep_of_many_keys(Stage& stage) {
 constexpr std::array of_splits = {
     Scenario{"split_without_member", "a split waits for a partitioned member, and names it",
              split_without_member},
+    Scenario{"repair_in_split", "a repair ends although its source goes to the other half",
+             repair_in_split},
     Scenario{"write_behind_confirmation",
              "a split waits for the writes that a member had before the plan",
              write_behind_confirmation},
