@@ -294,6 +294,17 @@ def scenario_no_repair_copies_a_wrong_hot_key(lab):
     check_equal([node.ok("redis", "HGET", "account", "owner") for node in (b, c)], ["balance=100"] * 2, "the hot key")
 
 
+def restart_without_row(node, word):
+    """Deletes the first row whose key contains the word. No checksum shows that."""
+    need_program("ldb", "rocksdb-tools")
+    node.stop()
+    ldb = ["ldb", f"--db={node.data / 'state'}", "--hex", "--try_load_options=false"]
+    keys = (row.split()[0] for row in subprocess.check_output([*ldb, "scan"], text=True).splitlines())
+    subprocess.check_output([*ldb, "delete", next(key for key in keys if word.hex().upper() in key)])
+    node.launch()
+    eventually(node.is_live, "the node runs")
+
+
 def scenario_verify_keeps_findings(lab):
     """verify finds a key that is missing as a whole, and does not cancel a repair that waits for its source"""
     a, b, c = lab.cluster("a", "b", "c")
@@ -308,15 +319,39 @@ def scenario_verify_keeps_findings(lab):
     c.ok("verify")
     check(not a.is_ready(), "a still waits for b")
 
-    need_program("ldb", "rocksdb-tools")
     sole = lab.node("sole")
     sole.ok("set", "victim", "precious")
     sole.ok("verify")
-    sole.stop()
-    ldb = ["ldb", f"--db={sole.data / 'state'}", "--hex", "--try_load_options=false"]
-    rows = subprocess.check_output([*ldb, "scan"], text=True).splitlines()
-    subprocess.check_output([*ldb, "delete", next(row.split()[0] for row in rows if b"victim".hex().upper() in row.split()[0])])
-    sole.launch()
-    eventually(sole.is_live, "the node runs")
+    restart_without_row(sole, b"victim")
     check_contains(sole.kvctl("verify").stdout, "0 keys of database 0 where 1 were counted", "the report")
     check(not sole.is_ready(), "the node stays unready")
+
+
+def scenario_lost_row_stays_local(lab):
+    """a node that has lost a row gives its state to nobody, and a backup saves the writes that only it has"""
+    a, b, c = lab.cluster("a", "b", "c", flags=("--log-budget", "64K", "--checkpoint-bytes", "64K", "--checkpoint-age", "200"))
+    a.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    a.wait_converged()
+    a.ok("partition")
+    with Resp(a) as client:
+        for first in range(0, 3000, 500):
+            client.ask_all([(b"SET", b"key %d" % i, random.randbytes(200)) for i in range(first, first + 500)])
+            a.digest()
+    restart_without_row(a, b"victim")
+    eventually(lambda: "kvctl backup" in " ".join(a.status()["reasons"]), "a finds the loss, and names the remedy")
+    check_equal([node.ok("redis", "SCARD", "set") for node in (b, c)], ["3001"] * 2, "the set at the others")
+
+    a.ok("backup", str(lab.path / "saved"))
+    a.stop()
+    eventually(lambda: b.kvctl("forget", "a").returncode == 0, "a is forgotten", step=0.3)
+    b.ok("restore", str(lab.path / "saved"))
+    b.wait_converged()
+    check_equal([c.ok("redis", *command) for command in (["SCARD", "set"], ["DBSIZE"])], ["3001", "3001"], "the set and all keys")
+
+
+def scenario_repair_without_data(lab):
+    """a member that has never had a write is a source for a repair"""
+    a, b = lab.cluster("a", "b")
+    a.ok("repair", "--from", "b")
+    eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1 and a.is_ready(), "a has copied the state")
+    check(b.is_ready(), "b is ready")

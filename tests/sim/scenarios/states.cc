@@ -354,6 +354,28 @@ void damaged_source(Stage& stage) {
   stage.expect(stage.view(n1).state_syncs == 0, "R7.1", "a corrupt state was taken over");
 }
 
+// The disk of n0 loses a row without a trace, and n1 needs the state of n0.
+void lost_row_at_source(Stage& stage) {
+  stage.cluster().leave_data_unjudged();
+  const NodeIndex n0 = stage.node(forgetful);
+  const NodeIndex n1 = stage.node();
+  FaultyStore& disk = stage.cluster().disk(n0);
+  disk.limit_key_rows(0);  // so that each cell has a row of its own
+  stage.redis(n0, "SADD set kept lost");
+  stage.settle();
+  stage.isolate(n1);
+  stage.set(n0, "later", "v");
+  cut_log(stage, n0);
+  stage.kill(n0);
+  stage.expect(disk.lose_row(encode_cell_key(0, {{0, "set"}, {CellKind::set_element, "lost"}})),
+               "sim", "no row is lost: this scenario proves nothing");
+  stage.start(n0);
+  stage.heal();
+  stage.run(30 * second);
+  stage.expect_redis(n1, "SCARD set", std::int64_t{2});
+  expect_unready(stage, n0);
+}
+
 // If checkpoints fail, data can leave neither memory nor the log. /readyz must report it.
 void failed_checkpoint(Stage& stage) {
   const NodeIndex n0 =
@@ -453,6 +475,8 @@ constexpr std::array of_states = {
              replaced_beside_long_write},
     Scenario{"damaged_source", "nobody takes the state of a node that knows it to be corrupt",
              damaged_source},
+    Scenario{"lost_row_at_source", "a row that one disk has lost is deleted at no other node",
+             lost_row_at_source},
 };
 
 }  // namespace

@@ -154,6 +154,13 @@ StoreResult<std::optional<std::string>> FaultyStore::get(std::string_view key) c
   return disk_->get(key);
 }
 
+bool FaultyStore::lose_row(std::string_view key) {
+  const auto writer = disk_->begin_checkpoint(disk_->state_position());
+  has_lost_row_ = disk_->get(key).value_or(std::nullopt) && writer && (*writer)->erase(key) &&
+                  (*writer)->ingest();
+  return has_lost_row_;
+}
+
 void FaultyStore::restore(std::unique_ptr<MemoryStore> backup) {
   damaged_ = false;
   spoiled_.clear();

@@ -39,12 +39,14 @@ class FaultyStore final : public Store {
   // Rows with this key prefix cannot be read until the state is replaced. A scan that began before
   // them skips them without an error.
   void spoil(std::string rows) { spoiled_ = std::move(rows); }
+  // Deletes a row without a trace. False if there is none.
+  [[nodiscard]] bool lose_row(std::string_view key);
   // The log record at this position cannot be read any more.
   void spoil_record(std::uint64_t position) { spoiled_record_ = position; }
   // The files of other nodes have a format that this one cannot read.
   void refuse_files() { refuses_files_ = true; }
   [[nodiscard]] bool damaged() const { return damaged_; }
-  [[nodiscard]] bool has_damaged_rows() const { return !spoiled_.empty(); }
+  [[nodiscard]] bool has_damaged_rows() const { return !spoiled_.empty() || has_lost_row_; }
 
   void limit_key_rows(std::size_t bytes) { key_row_bytes_ = bytes; }
 
@@ -114,6 +116,7 @@ class FaultyStore final : public Store {
   bool no_room_ = false;
   bool stalled_ = false;
   bool damaged_ = false;
+  bool has_lost_row_ = false;
   bool refuses_files_ = false;
   std::size_t key_row_bytes_ = SIZE_MAX;
   std::uint64_t file_copies_ = 0;

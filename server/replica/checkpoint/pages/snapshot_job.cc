@@ -60,21 +60,42 @@ std::shared_ptr<const StateFiles> files_for_peer(const SnapshotJob::Params& para
   return are_readable || mutant("key_rows_for_older_peer") ? files : nullptr;
 }
 
+// A peer takes a missing row for a deleted one, so a lost row must be found here (R7.1).
+StoreResult<void> check_state(const Snapshot& snapshot, const OriginTable& origins,
+                              DamageNotes& damage) {
+  if (mutant("state_sent_unchecked") || mutant("damage_spreads")) {
+    return {};
+  }
+  KeyTally keys;
+  TRY(StateCheck(snapshot, origins, damage, keys).run({.bytes = UINT64_MAX}));
+  if (damage.any()) {
+    return std::unexpected(StoreError{StoreError::Code::corruption, damage.all().message});
+  }
+  return {};
+}
+
 // For a peer that takes over the state: rows, a piece of a file, or the symbols from which it
 // learns which rows differ.
 StoreResult<void> rows_page(const SnapshotJob::Params& params, const Store& store,
                             SnapshotJobDone& done) {
-  const auto about = TRY(done.snapshot->get(checkpoint_key()));
+  auto about = TRY(done.snapshot->get(checkpoint_key()));
+  if (!about && done.snapshot->position() == 0) {
+    about = CheckpointRow().encode();  // this node has never had a write
+  }
   const auto meaning = about ? StateMeaning::decode(*about) : std::nullopt;
   if (!meaning) {
     return std::unexpected(StoreError{StoreError::Code::corruption, "there is no checkpoint row"});
+  }
+  done.files = params.symbols > 0 ? nullptr : files_for_peer(params, store);
+  // Files need no check: they have the counts, so `kvctl verify` finds the loss in the copy, too.
+  if (const bool is_new_snapshot = params.snapshot == nullptr; is_new_snapshot && !done.files) {
+    TRY(check_state(*done.snapshot, meaning->origins, store.known_damage()));
   }
   if (params.symbols > 0) {
     auto symbols =
         TRY(code_rows(*done.snapshot, meaning->origins, params.only->salt, params.symbols));
     done.symbols = symbols.encode();
   } else {
-    done.files = files_for_peer(params, store);
     const auto all =
         TRY(done.files ? read_file_piece(*done.files, params.cursor, params.limit, done.rows)
                        : read_state_rows(*done.snapshot, meaning->origins, params.cursor,
