@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstdint>
 #include <initializer_list>
+#include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -35,6 +37,40 @@ std::string key_hash_bytes(std::initializer_list<std::uint64_t> hashes) {
   return bytes;
 }
 
+// Point reads work, and every scan fails.
+class UnscannableSnapshot final : public Snapshot {
+ public:
+  UnscannableSnapshot(std::unique_ptr<Snapshot> real, StoreError::Code code)
+      : real_(std::move(real)), code_(code) {}
+
+  std::uint64_t position() const override { return real_->position(); }
+  StoreResult<std::optional<std::string>> get(std::string_view key) const override {
+    return real_->get(key);
+  }
+  std::unique_ptr<RowIterator> scan(std::string_view, std::string_view) const override {
+    return std::make_unique<FailedRows>(code_);
+  }
+  StoreResult<std::vector<std::string>> last_keys(std::string_view from, std::string_view to,
+                                                  std::size_t count) const override {
+    return real_->last_keys(from, to, count);
+  }
+
+ private:
+  struct FailedRows final : RowIterator {
+    explicit FailedRows(StoreError::Code why) : code(why) {}
+    bool valid() const override { return false; }
+    std::string_view key() const override { return {}; }
+    std::string_view value() const override { return {}; }
+    void next() override {}
+    void seek(std::string_view) override {}
+    StoreResult<void> status() const override { return std::unexpected(StoreError{code, "no"}); }
+    StoreError::Code code;
+  };
+
+  std::unique_ptr<Snapshot> real_;
+  StoreError::Code code_;
+};
+
 constexpr std::uint64_t hashes_per_bucket = (std::uint64_t{1} << key_hash_bits) / bucket_count;
 
 TEST_CASE("verify names the object that has lost a row, and none of its neighbours") {
@@ -55,6 +91,22 @@ TEST_CASE("verify names the object that has lost a row, and none of its neighbou
   const auto problems = verify_lines(group, {}, "problem");
   REQUIRE(problems.size() == 1);
   CHECK(problems[0].starts_with(R"({"db":0,"key":"set 7","problem":"it has other items)"));
+}
+
+TEST_CASE("a read that fails marks the state as corrupt only if the data is the cause") {
+  for (const auto code : {StoreError::Code::io, StoreError::Code::corruption}) {
+    TestGroup group(1);
+    group.run(set("k", "v"));
+    REQUIRE_FALSE(group.checkpoint().error);
+    const UnscannableSnapshot snapshot(group.store().snapshot(), code);
+    const OriginTable origins;
+    DamageNotes damage;
+    replica::KeyTally keys;
+    const auto ran =
+        replica::StateCheck(snapshot, origins, damage, keys).run({.bytes = UINT64_MAX});
+    CHECK(damage.any() == (code == StoreError::Code::corruption));
+    CHECK(ran.has_value() == damage.any());
+  }
 }
 
 TEST_CASE("verify lists the keys of a bucket, or only those with the given hashes") {

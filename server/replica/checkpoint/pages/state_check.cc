@@ -47,12 +47,12 @@ StoreResult<void> StateCheck::run(const Part& part) {
       const auto key_hash = in.be<std::uint64_t>();
       check_objects(key_hash, key_hash + 1);
     }
-    return {};
+    return status_;
   }
   for (std::uint16_t bucket = part.first; bucket < bucket_count; ++bucket) {
     check_bucket(bucket);
-    if (part.objects) {
-      return {};
+    if (part.objects || !status_) {
+      return status_;
     }
     if (bytes_ >= part.bytes && bucket + 1 < bucket_count) {
       next_ = static_cast<std::uint16_t>(bucket + 1);
@@ -64,11 +64,11 @@ StoreResult<void> StateCheck::run(const Part& part) {
     own->next();
   }
   if (const auto read = own->status(); !read) {
-    report_problem({}, read.error().message);
+    report_failed_read({}, read.error());
   } else if (const auto counted = keys_.compare(snapshot_); !counted) {
-    report_problem({}, counted.error().message);
+    report_failed_read({}, counted.error());
   }
-  return {};
+  return status_;
 }
 
 void StateCheck::check_bucket(std::uint16_t bucket) {
@@ -87,7 +87,7 @@ void StateCheck::check_bucket(std::uint16_t bucket) {
 }
 
 void StateCheck::check_objects(std::uint64_t place, std::uint64_t end) {
-  while (place < end) {
+  while (place < end && status_) {
     const auto rows = rows_from(place, end);
     for (; rows->valid(); rows->next()) {
       check_row(*rows);
@@ -100,7 +100,7 @@ void StateCheck::check_objects(std::uint64_t place, std::uint64_t end) {
       object_->whole = false;
       place = std::max(place, hash_key(object_->key));
     }
-    report_problem(object_ ? object_->prefix : std::string(), read.error().message);
+    report_failed_read(object_ ? object_->prefix : std::string(), read.error());
     place = place_behind_damage(place, end);
   }
   end_object();
@@ -168,6 +168,10 @@ void StateCheck::check_row(const RowIterator& row) {
       std::string other = object_->prefix;
       append_cell_name(other, half);
       const auto stored = snapshot_.get(other);
+      if (!stored) {
+        object_->whole = false;
+        report_failed_read(other, stored.error());
+      }
       const auto twin = stored && *stored ? decode_stored(half.kind(), **stored, origins_)
                                           : Expected<CellValue>(empty_cell(half.kind()));
       return twin && is_present(*twin);
@@ -213,9 +217,19 @@ void StateCheck::check_counts(const Object& object) {
   }
   const auto counted = stored_counts(snapshot_, object.prefix);
   if (!counted) {
-    report_problem(object.prefix, counted.error().message);
+    report_failed_read(object.prefix, counted.error());
   } else if (counted_ && *counted != object.counts) {
     report_problem(object.prefix, "it has other items than were counted: rows are missing");
+  }
+}
+
+// The store notes an unreadable sector itself. Any other I/O error, such as too many open files,
+// tells nothing about the data.
+void StateCheck::report_failed_read(std::string_view row, const StoreError& error) {
+  if (error.code == StoreError::Code::corruption || damage_.any()) {
+    report_problem(row, error.message);
+  } else {
+    status_ = std::unexpected(error);
   }
 }
 

@@ -21,7 +21,7 @@ namespace starling::replica {
 // (docs/internals/client-protocol.md): the digest of each bucket, and each problem. A problem is a
 // row that cannot be read, a row that does not decode, or items or keys that differ from their
 // stored count. The check continues behind unreadable rows. It also notes every problem as damage
-// of the store. Example:
+// of the store. A read that fails for another reason than corruption ends the check. Example:
 //   {"db":0,"key":"fruit","problem":"it has other items than were counted: rows are missing"}
 //   {"bucket":17,"digest":"9f…","cells":240}
 // Runs on: any background thread.
@@ -71,6 +71,7 @@ class StateCheck {
                                                        std::uint64_t end) const;
   // The first key hash behind `place` from which rows can be read again, or `end`.
   [[nodiscard]] std::uint64_t place_behind_damage(std::uint64_t place, std::uint64_t end) const;
+  void report_failed_read(std::string_view row, const StoreError& error);
   void report_problem(std::string_view row, const std::string& problem);
 
   const Snapshot& snapshot_;
@@ -86,6 +87,7 @@ class StateCheck {
   std::uint64_t bytes_ = 0;
   std::vector<std::string> lines_;
   std::optional<std::uint16_t> next_;
+  StoreResult<void> status_;  // the error that ends the check
 };
 
 }  // namespace starling::replica
