@@ -132,6 +132,18 @@ def scenario_bad_cursors(lab):
     check_equal(a.ok("watch", "--once", "--cursor-file", file), "", "changes behind the stored cursor")
 
 
+def scenario_whole_lines(lab):
+    """each write of kvctl watch ends with a line"""
+    node = lab.node("a")
+    run_all(node, *(("SET", f"key:{number}", "v" * number) for number in range(300)))
+    ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)  # keeps the bounds of writes
+    with ours, subprocess.Popen([BIN / "kvctl", "-n", addresses(node), "watch", "--once"], stdout=theirs):
+        theirs.close()
+        writes = list(iter(lambda: ours.recv(1 << 16), b""))
+    check_equal(b"".join(writes).count(b"set key:"), 300, "lines")
+    check_equal({write[-1:] for write in writes}, {b"\n"}, "the last bytes of the writes")
+
+
 def scenario_reader_of_a_pipe_crashes(lab):
     """the cursor file passes the lines that a reader has taken from its pipe or socket, and no others"""
     node = lab.node("a", *RETENTION)

@@ -1,6 +1,7 @@
 // kvctl watch
 #include <cerrno>
 #include <chrono>
+#include <climits>
 #include <filesystem>
 #include <string>
 #include <system_error>
@@ -76,6 +77,23 @@ std::string change_json(const KeyChange& change) {
     json += fmt::format(R"(,"expires_at_ms":{})", *change.expires_at_ms);
   }
   return json + "}";
+}
+
+// Returns the number of bytes. Each write to the output ends with a line and is atomic for a pipe,
+// unless one line is longer. So a kill leaves no half line, which the next run would continue.
+std::uint64_t print_changes(const std::vector<KeyChange>& changes, bool as_json) {
+  std::uint64_t bytes = 0;
+  std::uint64_t flushed = 0;
+  for (const KeyChange& change : changes) {
+    const std::string line = (as_json ? change_json(change) : change_line(change)) + '\n';
+    if (bytes - flushed + line.size() > PIPE_BUF) {
+      flush_output();  // the caller's flush reports an error
+      flushed = bytes;
+    }
+    print(line);
+    bytes += line.size();
+  }
+  return bytes;
 }
 
 // Stores only a cursor whose lines the reader has taken. A write syncs the disk, so a busy watch
@@ -172,12 +190,7 @@ int run_watch(Session& session, const Invocation& call) {
       continue;
     }
     outage.ended();
-    std::uint64_t bytes = 0;
-    for (const KeyChange& change : *changes) {
-      const std::string line = (globals.json ? change_json(change) : change_line(change)) + '\n';
-      print(line);
-      bytes += line.size();
-    }
+    const std::uint64_t bytes = print_changes(*changes, globals.json);
     if (!flush_output()) {
       return errno == EPIPE ? exit_ok : exit_failed;
     }

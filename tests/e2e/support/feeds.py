@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import os
 import socket
 import subprocess
 import threading
@@ -41,6 +42,7 @@ class Service:
 
     def restart(self):
         self.kill()
+        os.truncate(self.out, self.out.read_bytes().rfind(b"\n") + 1)  # a kill may end a write to a file at any page
         self.start()
 
     def exit_code(self):
