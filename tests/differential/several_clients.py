@@ -18,6 +18,7 @@ LISTS, SCORED = ["q:1", "q:2", "q:3"], ["z:1", "z:2"]
 GOES = "goes"
 _SHRINKING_SECONDS = 20
 _LATE_SECONDS = 0.3  # on a busy machine a reply may come after those of the other connection
+_TIME_SLICE_SECONDS = 0.005  # then kvd interrupts a pipeline, and serves other clients
 
 
 class Side:
@@ -99,16 +100,24 @@ class SeveralClients:
         for side in self.sides:
             side.begin()
         for number, (client, what) in enumerate(steps):
+            began = time.monotonic()
             one, other = (side.play(client, what) for side in self.sides)
             end = time.monotonic() + _LATE_SECONDS
             while self._lacks_replies(one, other) and time.monotonic() < end:
                 for side, heard in zip(self.sides, (one, other)):
                     for listener, more in side.hear().items():
                         heard[listener] += more
+            if time.monotonic() - began >= _TIME_SLICE_SECONDS and self._may_interleave(other):
+                return None  # the order is unspecified, and so is the rest of the episode
             for listener in one:
                 if one[listener] != other[listener]:
                     return number, listener, one[listener], other[listener]
         return None
+
+    def _may_interleave(self, heard):
+        """True if a step has run a pipeline of one client and a command of another."""
+        counts = [len(replies) for replies in heard.values() if replies]
+        return not self.is_strong and len(counts) > 1 and max(counts) > 1
 
     @staticmethod
     def _lacks_replies(one, other):
