@@ -88,7 +88,6 @@ class SeveralClients:
     def run(self, commands):
         while self.commands < commands and not self.reports:
             steps = [self._step() for _ in range(STEPS)]
-            self.commands += sum(len(what) for _, what in steps if what != GOES)
             if first := self._difference(steps):
                 self.reports.append(self._report(self._shrunk(steps), first))
         for side in self.sides:
@@ -102,13 +101,16 @@ class SeveralClients:
         for number, (client, what) in enumerate(steps):
             began = time.monotonic()
             one, other = (side.play(client, what) for side in self.sides)
-            end = time.monotonic() + _LATE_SECONDS
+            last_reply = time.monotonic()
+            end = last_reply + _LATE_SECONDS
             while self._lacks_replies(one, other) and time.monotonic() < end:
                 for side, heard in zip(self.sides, (one, other)):
                     for listener, more in side.hear().items():
                         heard[listener] += more
-            if time.monotonic() - began >= _TIME_SLICE_SECONDS and self._may_interleave(other):
+                        last_reply = time.monotonic() if more else last_reply
+            if last_reply - began >= _TIME_SLICE_SECONDS and self._may_interleave(other):
                 return None  # the order is unspecified, and so is the rest of the episode
+            self.commands += 0 if what == GOES else len(what)
             for listener in one:
                 if one[listener] != other[listener]:
                     return number, listener, one[listener], other[listener]
