@@ -30,7 +30,7 @@ starling_library(starling_rocksdb
     rocksdb/dead_bytes.cc
     rocksdb/directory.cc
     rocksdb/errors.cc
-    rocksdb/files/footer_check.cc
+    rocksdb/files/file_checks.cc
     rocksdb/files/manifest_guard.cc
     rocksdb/files/table_reads.cc
     rocksdb/free_space.cc

@@ -66,6 +66,7 @@ starling_test(test_storage LABEL unit OPTIMIZED
     storage/rocksdb_store_test.cc
     storage/segment_log_test.cc
     storage/state_database_test.cc
+    storage/state_faults_test.cc
     storage/state_folder_test.cc
     storage/store_contract_test.cc
     storage/store_random_runs_test.cc

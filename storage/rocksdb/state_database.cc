@@ -13,7 +13,7 @@
 #include "storage/disk/folder_exchange.h"
 #include "storage/rocksdb/checkpoint_file.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/files/footer_check.h"
+#include "storage/rocksdb/files/file_checks.h"
 #include "storage/rocksdb/files/manifest_guard.h"
 #include "storage/rocksdb/files/table_reads.h"
 #include "storage/rocksdb/slice.h"
@@ -77,7 +77,7 @@ std::uint64_t level0_checkpoints(rocksdb::DB& database) {
 
 std::shared_ptr<rocksdb::FileSystem> checked_files(const rocksdb::Env* env) {
   return with_manifest_guard(
-      with_footer_check(env != nullptr ? env->GetFileSystem() : no_wait_file_system()));
+      with_file_checks(env != nullptr ? env->GetFileSystem() : no_wait_file_system()));
 }
 
 }  // namespace

@@ -15,7 +15,7 @@
 #include "storage/disk/small_file.h"
 #include "storage/expanded_snapshot.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/files/footer_check.h"
+#include "storage/rocksdb/files/file_checks.h"
 #include "storage/rocksdb/state_reader.h"
 #include "storage/rocksdb/state_snapshot.h"
 #include "storage/rocksdb/versions.h"
@@ -26,7 +26,7 @@ namespace {
 namespace fs = std::filesystem;
 
 std::unique_ptr<rocksdb::Env> folder_environment() {
-  return rocksdb::NewCompositeEnv(with_footer_check(rocksdb::FileSystem::Default()));
+  return rocksdb::NewCompositeEnv(with_file_checks(rocksdb::FileSystem::Default()));
 }
 
 rocksdb::Options folder_options(rocksdb::Env& env) {

@@ -8,7 +8,7 @@
 #include "crdt/varint.h"
 #include "storage/key_row.h"
 #include "storage/rocksdb/errors.h"
-#include "storage/rocksdb/files/footer_check.h"
+#include "storage/rocksdb/files/file_checks.h"
 #include "storage/rocksdb/object_prefix.h"
 #include "storage/rocksdb/slice.h"
 #include "storage/rocksdb/state_snapshot.h"

@@ -1,8 +1,9 @@
-#include "storage/rocksdb/files/footer_check.h"
+#include "storage/rocksdb/files/file_checks.h"
 
 #include <array>
 #include <bit>
 #include <cstdint>
+#include <filesystem>
 #include <string>
 #include <string_view>
 
@@ -34,21 +35,64 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_size) {
          (version == table_format_version && has_checksums && metaindex_fits && index_fits);
 }
 
-class FooterCheck final : public rocksdb::FileSystemWrapper {
+// A MANIFEST consists of blocks. A record, or a part of one, is
+// checksum u32 | size u16, little endian | type u8, not 0 | content. Padding is shorter than a
+// head.
+constexpr std::size_t manifest_block_size = 32 << 10;
+
+// Zeros in the last block are no gap: a power cut may leave them, and RocksDB reads no further.
+bool has_gap(std::string_view manifest) {
+  bool has_seen_zeros = false;
+  for (std::size_t at = 0; at < manifest.size(); at += manifest_block_size) {
+    for (ByteReader in(manifest.substr(at, manifest_block_size)); !in.at_end();) {
+      in.take(sizeof(std::uint32_t));
+      const std::uint16_t size = std::byteswap(in.be<std::uint16_t>());
+      const bool is_record = in.u8() != 0;
+      if (!is_record) {
+        has_seen_zeros = has_seen_zeros || in.ok();
+        break;
+      }
+      if (has_seen_zeros) {
+        return true;
+      }
+      in.take(size);
+    }
+  }
+  return false;
+}
+
+class FileChecks final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
-  const char* Name() const override { return "FooterCheck"; }
+  const char* Name() const override { return "FileChecks"; }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
                                         std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                         rocksdb::IODebugContext* debug) override {
     const auto opened = target()->NewRandomAccessFile(path, options, file, debug);
-    return opened.ok() && path.ends_with(".sst") ? check(path, **file) : opened;
+    return opened.ok() && path.ends_with(".sst") ? check_footer(path, **file) : opened;
+  }
+
+  rocksdb::IOStatus NewSequentialFile(const std::string& path, const rocksdb::FileOptions& options,
+                                      std::unique_ptr<rocksdb::FSSequentialFile>* file,
+                                      rocksdb::IODebugContext* debug) override {
+    const auto opened = target()->NewSequentialFile(path, options, file, debug);
+    const bool is_manifest =
+        std::filesystem::path(path).filename().string().starts_with("MANIFEST-");
+    return opened.ok() && is_manifest ? check_manifest(path) : opened;
   }
 
  private:
-  rocksdb::IOStatus check(const std::string& path, const rocksdb::FSRandomAccessFile& file) {
+  rocksdb::IOStatus check_manifest(const std::string& path) {
+    std::string manifest;
+    const auto status = rocksdb::ReadFileToString(target(), path, &manifest);
+    return status.ok() && has_gap(manifest)
+               ? rocksdb::IOStatus::Corruption("records of the MANIFEST are zeroed", path)
+               : status;
+  }
+
+  rocksdb::IOStatus check_footer(const std::string& path, const rocksdb::FSRandomAccessFile& file) {
     std::uint64_t size = 0;
     std::array<char, footer_size> buffer{};
     rocksdb::Slice footer;
@@ -65,9 +109,9 @@ class FooterCheck final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> with_footer_check(
+std::shared_ptr<rocksdb::FileSystem> with_file_checks(
     const std::shared_ptr<rocksdb::FileSystem>& base) {
-  return std::make_shared<FooterCheck>(base);
+  return std::make_shared<FileChecks>(base);
 }
 
 }  // namespace starling
