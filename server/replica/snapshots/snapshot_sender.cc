@@ -105,8 +105,16 @@ void SnapshotSender::answer(Question question, Now now) {
     refuse(question);
     return;
   }
-  if (jobs_.full() || nodes_with_job_.contains(question.node)) {
-    return;  // the peer will ask again, or this is a repeated request
+  if (const auto running = in_jobs_.find(question.node); running != in_jobs_.end()) {
+    // A job that reads the whole state may outlast a connection. Only a salt names the transfer.
+    if (question.pull == running->second.pull && question.pull.salt != 0 &&
+        !mutant("reconnect_discards_rows")) {
+      running->second.from = question.from;
+    }
+    return;
+  }
+  if (jobs_.full()) {
+    return;  // the peer will ask again
   }
   auto only = RowNumbers::decode(question.pull.salt, question.pull.only);
   if (!only || question.pull.symbols > max_symbols_asked) {
@@ -137,11 +145,12 @@ void SnapshotSender::answer(Question question, Now now) {
     const Link* const link = replicator_.link_to(question.node);
     job.peer_has_key_rows = link != nullptr && has_key_rows(link->features.key_rows);
   }
-  nodes_with_job_.insert(question.node);
+  const std::uint64_t node = question.node;
+  in_jobs_.emplace(node, std::move(question));
   auto rows = job.only;
-  jobs_.add(std::move(job),
-            [this, question = std::move(question), rows = std::move(rows)](
-                SnapshotJobDone done, Now then) { send(question, rows, std::move(done), then); });
+  jobs_.add(std::move(job), [this, node, rows = std::move(rows)](SnapshotJobDone done, Now then) {
+    send(node, rows, std::move(done), then);
+  });
   pending_.want_tick();  // the present tick has started its jobs already
 }
 
@@ -152,9 +161,9 @@ void SnapshotSender::refuse(const Question& question) {
   send_rows(question.from, std::move(gone));
 }
 
-void SnapshotSender::send(const Question& question, std::shared_ptr<const RowNumbers> only,
+void SnapshotSender::send(std::uint64_t node, std::shared_ptr<const RowNumbers> only,
                           SnapshotJobDone done, Now now) {
-  nodes_with_job_.erase(question.node);
+  const Question question = std::move(in_jobs_.extract(node).mapped());
   if (done.error || done.rows.size() > max_slice_bytes) {
     pending_.report(Severity::error,
                     "cannot give another node the state that it needs: " +

@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <set>
 #include <vector>
 
 #include "crdt/version_vector.h"
@@ -66,7 +65,7 @@ class SnapshotSender {
   void answer(Question question, Now now);
   void send_rows(ConnectionId to, wire::StateRows rows);
   void refuse(const Question& question);
-  void send(const Question& question, std::shared_ptr<const RowNumbers> only, SnapshotJobDone done,
+  void send(std::uint64_t node, std::shared_ptr<const RowNumbers> only, SnapshotJobDone done,
             Now now);
 
   const Group& group_;
@@ -81,7 +80,7 @@ class SnapshotSender {
   std::vector<std::shared_ptr<const StateFiles>> old_files_;  // for another thread to delete
   std::vector<Question> questions_;
   std::uint64_t last_id_;  // of a snapshot; counts up from Origin::start of this process
-  std::set<std::uint64_t> nodes_with_job_;  // peers for which a job reads rows
+  std::map<std::uint64_t, Question> in_jobs_;  // by the node for which a job reads rows
   std::uint64_t bytes_sent_ = 0;
 };
 
