@@ -21,7 +21,7 @@ namespace starling::replica {
 class Feed {
  public:
   struct Refusal {
-    enum class Kind : std::uint8_t { behind, expired, foreign, storage };
+    enum class Kind : std::uint8_t { behind, expired, foreign, corrupt, storage };
     Kind kind;
     std::string message;
   };

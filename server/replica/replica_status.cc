@@ -599,6 +599,7 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));
   json.key("disk_low").value(view.is_disk_low);
+  json.key("corrupt").value(view.has_damaged_data);
   if (view.resources) {
     json.key("disk_free_bytes").value(view.resources->disk_free_bytes);
     json.key("disk_total_bytes").value(view.resources->disk_total_bytes);

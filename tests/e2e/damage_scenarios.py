@@ -341,12 +341,35 @@ def scenario_lost_row_stays_local(lab):
     eventually(lambda: "kvctl backup" in " ".join(a.status()["reasons"]), "a finds the loss, and names the remedy")
     check_equal([node.ok("redis", "SCARD", "set") for node in (b, c)], ["3001"] * 2, "the set at the others")
 
-    a.ok("backup", str(lab.path / "saved"))
+    saved = a.kvctl("backup", str(lab.path / "saved.backup"))
+    check_equal(saved.returncode, 0, "the backup")
+    check_contains(saved.stderr, "may lack keys or items", "its warning")
     a.stop()
     eventually(lambda: b.kvctl("forget", "a").returncode == 0, "a is forgotten", step=0.3)
-    b.ok("restore", str(lab.path / "saved"))
+    b.ok("restore", str(lab.path / "saved.backup"))
     b.wait_converged()
     check_equal([c.ok("redis", *command) for command in (["SCARD", "set"], ["DBSIZE"])], ["3001", "3001"], "the set and all keys")
+
+
+def scenario_lost_key_spares_copies(lab):
+    """a node that has lost a key deletes it neither at its hub, nor by pruning its backups"""
+    edge, hub = lab.node("edge"), lab.node("hub")
+    backup = ("backup", str(lab.path / "backups"), "--files", "--keep", "1")
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    edge.ok("redis", "MSET", "p:victim", "precious", "p:other", "1")
+    edge.ok(*backup)
+    edge.ok(*mirror)
+    good = list((lab.path / "backups").glob("*.backup"))
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+
+    for command in backup, mirror, ("watch", "--once"):
+        refused = edge.kvctl(*command)
+        check(refused.returncode != 0, f"{command[0]} fails")
+        check_contains(refused.stderr, "corrupt", f"the error of {command[0]}")
+    check(good, "there is a backup")
+    check_equal(list((lab.path / "backups").glob("*.backup")), good, "the backups")
+    check_equal(hub.ok("get", "p:victim"), "precious", "the key at the hub")
 
 
 def scenario_repair_without_data(lab):

@@ -39,12 +39,13 @@ FileResult<BackupFile> open_if_valid(const std::string& path) {
   return BackupFile::open(path);
 }
 
-// In a directory a frozen state would count as the newest backup, and push out the good ones.
-std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool to_directory,
+// In a directory a frozen or corrupt state would count as the newest backup, and push out the good
+// ones.
+std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const BackupOrder& order,
                                                      std::string_view command) {
   NodeQueries node = backup_queries(session);
   auto refusal = refusal_of_reads(node);
-  if (refusal && (to_directory || node.is_unanswered(*refusal))) {
+  if (refusal && (order.to_directory || node.is_unanswered(*refusal))) {
     cli::Failure failure = failure_of(*refusal, command, session);
     if (failure.advice.empty()) {
       failure.advice =
@@ -56,6 +57,15 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, bool 
   auto facts = ask_facts(node);
   if (!facts) {
     return std::unexpected(failure_of(facts.error(), command, session));
+  }
+  if (facts->is_corrupt && order.to_directory && order.is_announced && !order.point) {
+    cli::Failure failure = failure_of(
+        Error{ErrorCode::storage, "this node has found corrupt data, so its state may lack keys"},
+        command, session);
+    failure.advice =
+        "name another member with -n ADDR; `kvctl backup NAME.backup` saves the state of this "
+        "node in a single file";
+    return std::unexpected(std::move(failure));
   }
   if (session.slots() != shard::Slots::all()) {
     facts->slots = session.slots().text();
@@ -72,7 +82,7 @@ std::expected<SourceNode, cli::Failure> choose_node(const cli::Session& session,
   for (const std::string& address : session.globals().nodes) {
     cli::Globals globals = session.globals();
     globals.nodes = {address};
-    auto node = checked_node(cli::direct_session(std::move(globals)), order.to_directory, command);
+    auto node = checked_node(cli::direct_session(std::move(globals)), order, command);
     if (node) {
       return node;
     }
@@ -155,7 +165,7 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
-  if (order_.is_announced) {
+  if (order_.is_announced && !node_.facts.is_corrupt) {
     tell_members();
   }
   warn_of_short_log();
@@ -242,6 +252,10 @@ std::optional<cli::Failure> BackupRun::prune() {
 }
 
 void BackupRun::warn_of_missing_writes() const {
+  if (node_.facts.is_corrupt && !order_.point) {
+    note(fmt::format("warning: {} has found corrupt data, so the backup may lack keys or items",
+                     node_.facts.name));
+  }
   if (node_.refusal) {
     note("warning: this is an old state, without the later writes of the cluster: " +
          node_.refusal->message);

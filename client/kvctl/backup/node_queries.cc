@@ -62,6 +62,7 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
   if (view.shard && view.shard->slots != shard::Slots::all()) {
     facts.slots = view.shard->slots.text();
   }
+  facts.is_corrupt = view.is_corrupt;
   facts.shard = view.shard ? view.shard->name : "";
   return facts;
 }

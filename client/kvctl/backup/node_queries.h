@@ -67,6 +67,7 @@ struct NodeFacts {
   std::string unreachable_members;  // "b, c": the node cannot reach these
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
+  bool is_corrupt = false;     // the node has found corrupt data, or awaits a repair
   std::string predecessors{};  // as in Index
   std::string slots{};         // likewise
   std::string shard{};         // its name

@@ -104,6 +104,7 @@ struct StatusView {
   std::optional<ShardView> shard;
   std::optional<bool> has_join;  // --join names another node; a node before 0.4.0 does not tell
   bool disk_low = false;         // writes are refused before another tenth of the disk is used
+  bool is_corrupt = false;       // the stored data; a node before 0.4.0 does not tell
   std::int64_t disk_free_bytes = -1;  // -1: the node does not tell
   std::int64_t disk_total_bytes = -1;
   // Sentences about two other members without a link, and about the removals of the last week.

@@ -86,6 +86,7 @@ void refuse_cursor(const Call& call, const Feed::Refusal& refusal) {
       refusal.kind == behind    ? "BEHIND " + refusal.message + "; try again, or ask another node"
       : refusal.kind == expired ? "EXPIRED " + refusal.message + "; begin again with ALL"
       : refusal.kind == foreign ? "FOREIGN " + refusal.message + "; check the address, or use ALL"
+      : refusal.kind == corrupt ? "LOADING " + refusal.message + "; ask another node, or repair it"
                                 : "ERR " + refusal.message);
 }
 

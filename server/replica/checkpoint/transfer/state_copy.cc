@@ -21,7 +21,7 @@ StoreResult<std::unique_ptr<StateCopy>> StateCopy::begin_with(const wire::StateR
     return std::unexpected(
         StoreError{StoreError::Code::refused,
                    "it has not seen yet what this node had when it asked; if that "
-                   "lasts, save this node with `kvctl backup`, and replace it"});
+                   "lasts, save this node with `kvctl backup NAME.backup`, and replace it"});
   }
   if (first.has_files) {  // this node has nothing, so its journal is empty
     return std::make_unique<FileCopy>(store, std::move(theirs->seen), place.position, sort_bytes);
