@@ -76,7 +76,7 @@ Effects Replica::Impl::end_tick(Now now) {
     pending_.want_tick();
   }
   evictor_.renew_persists(now);
-  transfer_.announce_repair(now);
+  transfer_.announce_repair(effects, now);
   retry_waiting(now);
   checkpoints_.note_memory();
   replicator_.follow_members(transfer_.is_under_way(), now);

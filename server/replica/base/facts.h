@@ -18,6 +18,7 @@ inline constexpr std::string_view fact_clocks = "clocks";  // how clocks of proc
 // node has learned that it was wiped, and has not caught up yet.
 inline constexpr std::string_view fact_joined = "joined";
 inline constexpr std::string_view fact_repair_source = "source";  // its node id; empty: any member
+inline constexpr std::string_view fact_repaired = "repaired";     // see RepairAnnouncement
 inline constexpr std::string_view fact_predecessors = "predecessors";  // node ids (R8.3)
 inline constexpr std::string_view fact_format = "format";              // see DiskFormat
 inline constexpr std::string_view fact_shard = "shard";                // its id and epoch (R11.2)

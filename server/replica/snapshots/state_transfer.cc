@@ -4,7 +4,6 @@
 #include <string_view>
 
 #include "common/try.h"
-#include "crdt/internal_db.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/replica/base/facts.h"
@@ -96,7 +95,9 @@ StateTransfer::StateTransfer(Store& store, const Config& config, Group& group,
       checkpoints_(checkpoints),
       pending_(pending) {
   const std::string fact = store.get_fact(fact_repair_source).value_or(std::nullopt).value_or("");
-  repair_source_ = damage.is_noted() ? ByteReader(fact).be<std::uint64_t>() : 0;
+  const auto source = ByteReader(fact).be<std::uint64_t>();
+  repair_source_ = damage.is_noted() ? source : 0;
+  source_changed_ = repair_source_ != source;  // a kill came between the two facts
 }
 
 StateTransfer::~StateTransfer() = default;
@@ -179,7 +180,7 @@ void StateTransfer::run(bool in_turns, Effects& effects, Now now) {
     end();
   }
   if (transfer_ == nullptr) {
-    damage_.is_noted() ? begin_replacement(now) : begin(now);
+    damage_.is_noted() ? begin_replacement(effects, now) : begin(now);
   }
   if (transfer_ != nullptr && transfer_->step == Step::asking) {
     take_rows(now);
@@ -320,16 +321,14 @@ bool StateTransfer::repair(std::uint64_t source) {
 
 bool StateTransfer::awaits_repair() const { return may_be_source(repair_source_); }
 
-void StateTransfer::announce_repair(Now now) {
-  if (owes_announcement_ && !group_.full() &&
-      group_.locks().allows(internal_db, scripts_key, KeyLocks::Use::write)) {
-    owes_announcement_ =
-        !group_.run([](Transaction& transaction) { transaction.remove(repair_cell()); },
-                    group_.stamp_ms(now), group_.deadline_clocks().now_ms(now));
+void StateTransfer::announce_repair(Effects& effects, Now now) {
+  const bool is_repaired = !store_.known_damage().any() && !(is_under_way() && replaces());
+  if (is_repaired && readiness_.joined() && replicator_.connections().refused_for_good().empty()) {
+    announcement_.write_if_due(effects, now);
   }
 }
 
-void StateTransfer::begin_replacement(Now now) {
+void StateTransfer::begin_replacement(Effects& effects, Now now) {
   const std::vector<const Link*> sources = replacements(repair_source_);
   if (sources.empty() || readiness_.stopping() || !readiness_.joined() || !store_.has_room(0)) {
     return;
@@ -354,6 +353,7 @@ void StateTransfer::begin_replacement(Now now) {
   transfer.begun_us = transfer.heard_us = now.monotonic_us;
   transfer.salt = splitmix64(config_.random_seed ^ now.monotonic_us);
   transfer.place = copy_place_;
+  announcement_.require(effects);
   pending_.report(Severity::warning, "the corrupt state is replaced by that of " + transfer.name);
 }
 
@@ -532,7 +532,6 @@ StoreResult<bool> StateTransfer::install(Now now) {
     store_.known_damage().clear();
     copy_place_.reset();
     source_changed_ = std::exchange(repair_source_, 0) != 0;
-    owes_announcement_ = !mutant("repair_keeps_cursors");
   }
   const std::unique_ptr<Transfer> transfer = std::move(transfer_);
   const VersionVector before = group_.applied();

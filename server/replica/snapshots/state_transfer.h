@@ -20,6 +20,7 @@
 #include "server/replica/replication/replicator.h"
 #include "server/replica/replication/seals/sealed_origins.h"
 #include "server/replica/seal_check.h"
+#include "server/replica/snapshots/repair_announcement.h"
 #include "server/replica/state_damage.h"
 #include "server/replica/state_machine/group.h"
 #include "storage/store.h"
@@ -75,7 +76,7 @@ class StateTransfer {
   [[nodiscard]] bool awaits_repair() const;
   // After a replacement, writes the entry that expires the cursors of the feed (R13.2). Call it
   // before the record of the tick is taken.
-  void announce_repair(Now now);
+  void announce_repair(Effects& effects, Now now);
 
   // True if a transfer has ended since the last call, with or without success. Entries of peers
   // that waited for it can now be applied.
@@ -95,7 +96,7 @@ class StateTransfer {
   struct Transfer;
 
   void begin(Now now);
-  void begin_replacement(Now now);
+  void begin_replacement(Effects& effects, Now now);
   [[nodiscard]] bool has_nothing() const;
   [[nodiscard]] bool accepts_files() const;
   // True if the result is a whole new state, not a checkpoint of ours.
@@ -131,7 +132,7 @@ class StateTransfer {
   bool ends_changed_ = false;
   std::uint64_t repair_source_ = 0;
   bool source_changed_ = false;  // and not stored yet
-  bool owes_announcement_ = false;
+  RepairAnnouncement announcement_{store_, group_};
   std::shared_ptr<const CopyPlace> copy_place_;  // where a replacement joins our log
   struct ReceivedRows {
     std::uint64_t node = 0;

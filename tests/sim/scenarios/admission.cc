@@ -540,6 +540,66 @@ void repair_expires_cursors(Stage& stage) {
                "a reader of the repaired node has not begun again exactly once");
 }
 
+void repair_outlives_power_cut(Stage& stage) {
+  add_nodes(stage, 2, [](replica::Config& c) { c.feed_retention = std::chrono::hours(1); });
+  stage.set(0, "k", "v");
+  stage.settle();
+  stage.run(2 * second);
+  FeedReader reader(stage.cluster());
+  reader.check_copy(1);
+  stage.hold_syncs(0);
+  stage.cluster().delay_checkpoints(0, 10 * second);  // a checkpoint would sync the log
+  drop_entries(stage, 0, std::nullopt);
+  ask_for_repair(stage, 0);
+  stage.run(100 * ms);
+  stage.expect(!stage.view(0).has_damaged_data, "sim", "the repair has not ended");
+  stage.cut_power(0);
+  stage.cluster().hold_syncs(0, false);
+  stage.cluster().delay_checkpoints(0, 0);
+  drop_nothing(stage);
+  for (int start = 0; start < 2; ++start) {
+    stage.start(0);
+    stage.run(3 * second);
+    reader.check_copy(1);
+    stage.expect(reader.resets() == 1, "R13.2", "the reader has not begun again exactly once");
+    stage.kill(0);
+  }
+  stage.start(0);
+}
+
+void corrupt_state_has_no_feed(Stage& stage) {
+  add_nodes(stage, 2);
+  stage.set(0, "k", "v");
+  stage.settle();
+  stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& message) {
+    return std::holds_alternative<wire::StateRows>(message);
+  });
+  ask_for_repair(stage, 0);
+  const auto reply = [&] {
+    return stage.cluster().ask_at_once(0, {{"CRDT.CHANGES", "ALL"}}).at(0);
+  };
+  stage.expect(reply().text.starts_with("LOADING"), "R13.2", "a corrupt node serves the feed");
+  drop_nothing(stage);
+  stage.run(7 * second);
+  stage.expect(!reply().is_error(), "R13.2", "a repaired node refuses the feed");
+}
+
+// The job of the source waits for a checkpoint, which stands for the check of a large state.
+void state_job_outlasts_connection(Stage& stage) {
+  add_nodes(stage, 2);
+  stage.cluster().delay_checkpoints(1, 12 * second);
+  stage.set(1, "k", "1");
+  stage.settle();
+  ask_for_repair(stage, 0);
+  stage.run(second);
+  stage.cluster().network.reset_connections(0);
+  stage.set(1, "k", "2");
+  stage.run(13 * second);
+  stage.expect(stage.view(0).state_syncs == 1, "R7.1", "a reconnect has restarted the transfer");
+  stage.cluster().delay_checkpoints(1, 0);
+  stage.run(12 * second);
+}
+
 void restore_awaits_originals(Stage& stage) {
   add_nodes(stage, 3);
   stage.isolate(2);
@@ -600,6 +660,12 @@ constexpr std::array of_admission{
              repair_keeps_log},
     Scenario{"repair_expires_cursors", "a repair expires a cursor, whichever member it has gone to",
              repair_expires_cursors},
+    Scenario{"repair_outlives_power_cut", "a power cut just after a repair expires a cursor, too",
+             repair_outlives_power_cut},
+    Scenario{"corrupt_state_has_no_feed", "a node refuses the feed until it is repaired",
+             corrupt_state_has_no_feed},
+    Scenario{"state_job_outlasts_connection", "a reconnect does not restart the job of a source",
+             state_job_outlasts_connection},
     Scenario{"restore_awaits_originals",
              "a restore is refused while an absent member may have writes of the backup",
              restore_awaits_originals},
