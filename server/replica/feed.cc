@@ -228,8 +228,8 @@ std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope&
   const auto unreadable = [](const StoreError& error) {
     return std::unexpected(FeedRefusal{FeedRefusal::Kind::storage, error.message});
   };
-  // A reader would take a lost key for a deleted one.
-  if (store_.known_damage().any() && !mutant("corrupt_state_feeds")) {
+  // A reader deletes the keys that a scan lacks. The log still names each change.
+  if (cursor.scan && store_.known_damage().any() && !mutant("corrupt_state_feeds")) {
     return std::unexpected(
         FeedRefusal{FeedRefusal::Kind::corrupt, "the stored data of this node is corrupt"});
   }

@@ -7,6 +7,7 @@ import json
 import random
 import re
 import shlex
+import signal
 import subprocess
 import threading
 
@@ -352,24 +353,49 @@ def scenario_lost_row_stays_local(lab):
 
 
 def scenario_lost_key_spares_copies(lab):
-    """a node that has lost a key deletes it neither at its hub, nor by pruning its backups"""
-    edge, hub = lab.node("edge"), lab.node("hub")
-    backup = ("backup", str(lab.path / "backups"), "--files", "--keep", "1")
+    """a node that has lost a key deletes it neither at its hub nor in its backups, and still reports its new writes"""
+    edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
+    backups = [("backup", str(lab.path / "backups"), "--files", "--keep", "1"), ("backup", str(lab.path / "nightly.backup"))]
     mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    watch = ("watch", "--prefix", "p:", "--once", "--cursor-file", str(lab.path / "cursor"))
     edge.ok("redis", "MSET", "p:victim", "precious", "p:other", "1")
-    edge.ok(*backup)
-    edge.ok(*mirror)
-    good = list((lab.path / "backups").glob("*.backup"))
+    for command in *backups, mirror, watch:
+        edge.ok(*command)
+    good = {path: path.read_bytes() for path in lab.path.rglob("*.backup")}
+    check_equal(len(good), 2, "the backups")
     restart_without_row(edge, b"victim")
     check_equal(edge.kvctl("verify").returncode, 6, "verify")
 
-    for command in backup, mirror, ("watch", "--once"):
+    edge.ok("set", "p:new", "sale")
+    check_contains(edge.ok(*watch), "p:new", "the changes behind a cursor")
+    edge.ok("redis", "CRDT.CHANGES", "NOW")
+    for command in *backups, mirror, ("watch", "--once"):
         refused = edge.kvctl(*command)
-        check(refused.returncode != 0, f"{command[0]} fails")
-        check_contains(refused.stderr, "corrupt", f"the error of {command[0]}")
-    check(good, "there is a backup")
-    check_equal(list((lab.path / "backups").glob("*.backup")), good, "the backups")
+        check(refused.returncode != 0, f"{command} fails")
+        check_contains(refused.stderr, "corrupt", f"the error of {command}")
+    check({path: path.read_bytes() for path in lab.path.rglob("*.backup")} == good, "the backups are unchanged")
     check_equal(hub.ok("get", "p:victim"), "precious", "the key at the hub")
+
+
+def scenario_corruption_during_backup(lab):
+    """--keep deletes nothing if the node finds corruption during the backup, and an export warns"""
+    node = lab.node("sole")
+    node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    with Resp(node) as client:
+        client.ask_all([(b"SET", b"key %d" % i, random.randbytes(4000)) for i in range(1500)])
+    node.ok("backup", str(lab.path / "backups"))
+    (good,) = (lab.path / "backups").iterdir()
+    restart_without_row(node, b"victim")
+    command = [BIN / "kvctl", "-n", node.doors["client"], "backup", lab.path / "backups", "--keep", "1", "--rate", "1", "--full"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backup:
+        eventually(lambda: len(list((lab.path / "backups").iterdir())) > 1, "the backup has begun")
+        backup.send_signal(signal.SIGSTOP)
+        verified = node.kvctl("verify")
+        backup.send_signal(signal.SIGCONT)
+        check_equal(verified.returncode, 6, "verify")
+        check_contains(backup.communicate()[1], "--keep deletes nothing", "the warning of the backup")
+    check(good.exists(), "the good backup stays")
+    check_contains(node.kvctl("export").stderr, "may lack items", "the warning of an export")
 
 
 def scenario_repair_without_data(lab):

@@ -1,6 +1,8 @@
 #include "client/kvctl/backup/backup_run.h"
 
 #include <chrono>
+#include <filesystem>
+#include <system_error>
 #include <vector>
 
 #include <fmt/format.h>
@@ -39,8 +41,14 @@ FileResult<BackupFile> open_if_valid(const std::string& path) {
   return BackupFile::open(path);
 }
 
-// In a directory a frozen or corrupt state would count as the newest backup, and push out the good
-// ones.
+// True if the state of the node would become the newest backup of a directory, or replace a file.
+bool displaces_backup(const BackupOrder& order) {
+  std::error_code ignored;
+  return order.is_announced && !order.point &&
+         (order.to_directory || std::filesystem::exists(order.target, ignored));
+}
+
+// A frozen or corrupt state must not push out the good backups.
 std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const BackupOrder& order,
                                                      std::string_view command) {
   NodeQueries node = backup_queries(session);
@@ -58,13 +66,13 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const
   if (!facts) {
     return std::unexpected(failure_of(facts.error(), command, session));
   }
-  if (facts->is_corrupt && order.to_directory && order.is_announced && !order.point) {
+  if (facts->is_corrupt && displaces_backup(order)) {
     cli::Failure failure = failure_of(
         Error{ErrorCode::storage, "this node has found corrupt data, so its state may lack keys"},
         command, session);
     failure.advice =
         "name another member with -n ADDR; `kvctl backup NAME.backup` saves the state of this "
-        "node in a single file";
+        "node in a new file";
     return std::unexpected(std::move(failure));
   }
   if (session.slots() != shard::Slots::all()) {
@@ -165,6 +173,10 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
+  NodeQueries node = backup_queries(node_.session);
+  if (const auto facts = ask_facts(node); facts && facts->is_corrupt) {
+    node_.facts.is_corrupt = true;  // the node has found that during the copy
+  }
   if (order_.is_announced && !node_.facts.is_corrupt) {
     tell_members();
   }
@@ -220,7 +232,7 @@ void BackupRun::warn_of_short_log() {
 }
 
 std::optional<cli::Failure> BackupRun::prune() {
-  if (order_.keep == 0) {
+  if (order_.keep == 0 || node_.facts.is_corrupt) {
     return std::nullopt;
   }
   std::optional<std::set<std::string>> listed;
@@ -253,8 +265,8 @@ std::optional<cli::Failure> BackupRun::prune() {
 
 void BackupRun::warn_of_missing_writes() const {
   if (node_.facts.is_corrupt && !order_.point) {
-    note(fmt::format("warning: {} has found corrupt data, so the backup may lack keys or items",
-                     node_.facts.name));
+    note(fmt::format("warning: {} has found corrupt data, so the backup may lack keys or items{}",
+                     node_.facts.name, order_.keep > 0 ? ", and --keep deletes nothing" : ""));
   }
   if (node_.refusal) {
     note("warning: this is an old state, without the later writes of the cluster: " +

@@ -662,7 +662,7 @@ constexpr std::array of_admission{
              repair_expires_cursors},
     Scenario{"repair_outlives_power_cut", "a power cut just after a repair expires a cursor, too",
              repair_outlives_power_cut},
-    Scenario{"corrupt_state_has_no_feed", "a node refuses the feed until it is repaired",
+    Scenario{"corrupt_state_has_no_feed", "a node refuses the scan until it is repaired",
              corrupt_state_has_no_feed},
     Scenario{"state_job_outlasts_connection", "a reconnect does not restart the job of a source",
              state_job_outlasts_connection},

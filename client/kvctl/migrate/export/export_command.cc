@@ -62,7 +62,7 @@ int run_export(Session& session, const Invocation& call) {
   if (!shards) {
     return fail(globals, session, "export", shards.error());
   }
-  warn_of_unreachable_members(*shards);
+  warn_of_missing_data(*shards);
   ExportPages pages(*shards);
   bool is_first = true;
   do {

@@ -25,9 +25,14 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
 
 }  // namespace
 
-void warn_of_unreachable_members(Shards& shards) {
+void warn_of_missing_data(Shards& shards) {
   for (Shard& shard : shards) {
     const StatusView status = status_of_node(shard.session);
+    if (status.is_corrupt) {
+      print_note(shard.session.globals(), "export",
+                 fmt::format("warning: {} has found corrupt data, so the export may lack items",
+                             status.name));
+    }
     std::vector<std::string> names;
     for (const MemberView& member : status.members) {
       if (member.is_unreachable()) {

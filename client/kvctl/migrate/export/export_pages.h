@@ -12,8 +12,8 @@
 
 namespace starling::cli {
 
-// Prints a warning for each shard whose node cannot reach all members.
-void warn_of_unreachable_members(Shards& shards);
+// Prints a warning for each shard whose node cannot reach all members, or has corrupt data.
+void warn_of_missing_data(Shards& shards);
 
 // A node releases its snapshot if nobody asks for a page for 30 s. The reader of an export may take
 // longer for one page, so a thread asks for a line now and then, and drops the answer.

@@ -132,7 +132,7 @@ int export_to_redis(Session& session, const Invocation& call) {
     }
   }
   warn_of_present_keys(*target, globals);
-  warn_of_unreachable_members(*shards);
+  warn_of_missing_data(*shards);
   ExportPages pages(*shards);
   StreamStates streams(*shards);
   target->set_stream_state(
