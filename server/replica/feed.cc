@@ -176,6 +176,10 @@ std::expected<void, FeedRefusal> Feed::adopt(FeedCursor& cursor, Now now) {
   return {};
 }
 
+bool Feed::is_state_corrupt() const {
+  return store_.known_damage().any() && !mutant("corrupt_state_feeds");
+}
+
 // Of all origins, also of those that were sealed recently.
 VersionVector Feed::last_ops() const {
   VersionVector written = ends_.all();
@@ -228,11 +232,6 @@ std::expected<void, FeedRefusal> Feed::read(FeedCursor& cursor, const FeedScope&
   const auto unreadable = [](const StoreError& error) {
     return std::unexpected(FeedRefusal{FeedRefusal::Kind::storage, error.message});
   };
-  // A reader deletes the keys that a scan lacks. The log still names each change.
-  if (cursor.scan && store_.known_damage().any() && !mutant("corrupt_state_feeds")) {
-    return std::unexpected(
-        FeedRefusal{FeedRefusal::Kind::corrupt, "the stored data of this node is corrupt"});
-  }
   if (cursor.position == cursor.seen) {
     return {};
   }

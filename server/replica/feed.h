@@ -21,7 +21,7 @@ namespace starling::replica {
 class Feed {
  public:
   struct Refusal {
-    enum class Kind : std::uint8_t { behind, expired, foreign, corrupt, storage };
+    enum class Kind : std::uint8_t { behind, expired, foreign, storage };
     Kind kind;
     std::string message;
   };
@@ -43,6 +43,8 @@ class Feed {
   // Advances an adopted cursor, by a bounded part of the log (R13.3).
   [[nodiscard]] std::expected<void, Refusal> read(FeedCursor& cursor, const FeedScope& scope,
                                                   const Visit& visit) const;
+  // If so, no reader may learn about keys here: it would take a lost key for a deleted one (R13.2).
+  [[nodiscard]] bool is_state_corrupt() const;
   [[nodiscard]] FeedWaits& waits() { return group_.observers().feed_waits(); }
 
   // The log position of the first entry that `position` lacks.

@@ -353,7 +353,7 @@ def scenario_lost_row_stays_local(lab):
 
 
 def scenario_lost_key_spares_copies(lab):
-    """a node that has lost a key deletes it neither at its hub nor in its backups, and still reports its new writes"""
+    """a node that has lost a key deletes it neither at its hub, nor at a reader of the feed, nor in its backups"""
     edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
     backups = [("backup", str(lab.path / "backups"), "--files", "--keep", "1"), ("backup", str(lab.path / "nightly.backup"))]
     mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
@@ -363,13 +363,13 @@ def scenario_lost_key_spares_copies(lab):
         edge.ok(*command)
     good = {path: path.read_bytes() for path in lab.path.rglob("*.backup")}
     check_equal(len(good), 2, "the backups")
+    edge.ok("set", "p:victim", "newer")  # the log names this key to the readers
+    edge.digest()
     restart_without_row(edge, b"victim")
     check_equal(edge.kvctl("verify").returncode, 6, "verify")
 
-    edge.ok("set", "p:new", "sale")
-    check_contains(edge.ok(*watch), "p:new", "the changes behind a cursor")
-    edge.ok("redis", "CRDT.CHANGES", "NOW")
-    for command in *backups, mirror, ("watch", "--once"):
+    edge.ok("redis", "CRDT.CHANGES", "NOW")  # an MQTT bridge needs it for its start
+    for command in *backups, mirror, watch, ("watch", "--once"):
         refused = edge.kvctl(*command)
         check(refused.returncode != 0, f"{command} fails")
         check_contains(refused.stderr, "corrupt", f"the error of {command}")

@@ -224,7 +224,7 @@ constexpr auto all = std::to_array<Mutant>({
            "repair_expires_cursors", 0},
     Mutant{"restart_keeps_cursors", "a power cut after a repair leaves the cursors valid",
            "repair_outlives_power_cut", 0},
-    Mutant{"corrupt_state_feeds", "a node that awaits a repair scans its keys for the feed",
+    Mutant{"corrupt_state_feeds", "a node that awaits a repair shows its keys in the feed",
            "corrupt_state_has_no_feed", 0},
     Mutant{"reconnect_discards_rows", "the rows of a long job go to a connection that has ended",
            "state_job_outlasts_connection", 0},

@@ -86,7 +86,6 @@ void refuse_cursor(const Call& call, const Feed::Refusal& refusal) {
       refusal.kind == behind    ? "BEHIND " + refusal.message + "; try again, or ask another node"
       : refusal.kind == expired ? "EXPIRED " + refusal.message + "; begin again with ALL"
       : refusal.kind == foreign ? "FOREIGN " + refusal.message + "; check the address, or use ALL"
-      : refusal.kind == corrupt ? "LOADING " + refusal.message + "; ask another node, or repair it"
                                 : "ERR " + refusal.message);
 }
 
@@ -243,12 +242,17 @@ void follow_changes(Call& call) {
     cursor->position = ended->quiet_until().value_or(cursor->seen);
     cursor->scan.reset();
   }
+  // A scan tells which keys are absent. COUNT 0 guards the reads of a pipeline, which may do so.
+  const bool may_show_absence = cursor->scan || request->count == 0;
   FeedPage page(call, *request, earlier.get());
   if (outcome) {
     outcome = page.fill(feed, *cursor);
   }
   if (!outcome) {
     refuse_cursor(call, outcome.error());
+  } else if ((may_show_absence || !page.empty()) && feed.is_state_corrupt()) {
+    call.reply.error(
+        "LOADING the stored data of this node is corrupt; ask another node, or repair it");
   } else if (page.needs_step(*cursor)) {
     earlier = std::make_shared<const UnfinishedFeedPage>(page.suspend(std::move(*cursor)));
     call.session.block(BlockReason::time_slice);

@@ -568,20 +568,25 @@ void repair_outlives_power_cut(Stage& stage) {
 }
 
 void corrupt_state_has_no_feed(Stage& stage) {
-  add_nodes(stage, 2);
+  add_nodes(stage, 2, [](replica::Config& c) { c.feed_retention = std::chrono::hours(1); });
+  const auto changes = [&](const std::string& cursor, const char* count) {
+    return stage.cluster().ask_at_once(0, {{"CRDT.CHANGES", cursor, "COUNT", count}}).at(0);
+  };
+  const auto now = [&] { return changes("NOW", "10").parts.at(0).text; };
+  const std::string before = now();
   stage.set(0, "k", "v");
   stage.settle();
   stage.cluster().network.drop([](std::size_t, std::size_t, const wire::PeerMessage& message) {
     return std::holds_alternative<wire::StateRows>(message);
   });
   ask_for_repair(stage, 0);
-  const auto reply = [&] {
-    return stage.cluster().ask_at_once(0, {{"CRDT.CHANGES", "ALL"}}).at(0);
-  };
-  stage.expect(reply().text.starts_with("LOADING"), "R13.2", "a corrupt node serves the feed");
+  for (const auto& reply : {changes("ALL", "10"), changes(before, "10"), changes(now(), "0")}) {
+    stage.expect(reply.text.starts_with("LOADING"), "R13.2", "a corrupt node serves the feed");
+  }
+  stage.expect(!changes(now(), "10").is_error(), "R13.2", "an empty page is refused");
   drop_nothing(stage);
   stage.run(7 * second);
-  stage.expect(!reply().is_error(), "R13.2", "a repaired node refuses the feed");
+  stage.expect(!changes("ALL", "10").is_error(), "R13.2", "a repaired node refuses the feed");
 }
 
 // The job of the source waits for a checkpoint, which stands for the check of a large state.
@@ -662,7 +667,7 @@ constexpr std::array of_admission{
              repair_expires_cursors},
     Scenario{"repair_outlives_power_cut", "a power cut just after a repair expires a cursor, too",
              repair_outlives_power_cut},
-    Scenario{"corrupt_state_has_no_feed", "a node refuses the scan until it is repaired",
+    Scenario{"corrupt_state_has_no_feed", "a node shows no keys in the feed until it is repaired",
              corrupt_state_has_no_feed},
     Scenario{"state_job_outlasts_connection", "a reconnect does not restart the job of a source",
              state_job_outlasts_connection},
