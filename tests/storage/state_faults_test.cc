@@ -127,6 +127,22 @@ TEST_CASE_FIXTURE(StateWithHistory, "no fault in a file of the state removes a r
   CHECK(errors > 600);
 }
 
+TEST_CASE_FIXTURE(StateWithHistory, "a record of the MANIFEST with another type is an error") {
+  constexpr std::size_t type_offset = 6;
+  const fs::path file = manifest();
+  const std::size_t record = fs::file_size(file);
+  write_checkpoint(rows_of_round(1));
+  close();
+  std::string bytes = read_file(file);
+  for (int type = 5; type < 256; ++type) {
+    CAPTURE(type);
+    bytes[record + type_offset] = static_cast<char>(type);
+    write_file(file, bytes);
+    const std::string error = read_all();
+    CHECK_SAYS(error, file.string());
+  }
+}
+
 // RocksDB takes zeros in place of a record for padding, and continues at the next multiple of
 // 32 KiB. It notices the gap only if a record spans that offset.
 TEST_CASE_FIXTURE(StateWithHistory, "a checkpoint that is zeroed in the MANIFEST is an error") {

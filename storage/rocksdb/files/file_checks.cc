@@ -36,29 +36,30 @@ bool is_plausible_footer(std::string_view footer, std::uint64_t file_size) {
 }
 
 // A MANIFEST consists of blocks. A record, or a part of one, is
-// checksum u32 | size u16, little endian | type u8, not 0 | content. Padding is shorter than a
+// checksum u32 | size u16, little endian | type u8, 1 to 4 | content. Padding is shorter than a
 // head.
 constexpr std::size_t manifest_block_size = 32 << 10;
+constexpr std::uint8_t max_record_type = 4;
 
-// Zeros in the last block are no gap: a power cut may leave them, and RocksDB reads no further.
-bool has_gap(std::string_view manifest) {
+// Zeros in the last block are allowed: a power cut may leave them, and RocksDB reads no further.
+bool is_plausible_manifest(std::string_view manifest) {
   bool has_seen_zeros = false;
   for (std::size_t at = 0; at < manifest.size(); at += manifest_block_size) {
     for (ByteReader in(manifest.substr(at, manifest_block_size)); !in.at_end();) {
       in.take(sizeof(std::uint32_t));
       const std::uint16_t size = std::byteswap(in.be<std::uint16_t>());
-      const bool is_record = in.u8() != 0;
-      if (!is_record) {
+      const std::uint8_t type = in.u8();
+      if (type == 0) {
         has_seen_zeros = has_seen_zeros || in.ok();
         break;
       }
-      if (has_seen_zeros) {
-        return true;
+      if (has_seen_zeros || type > max_record_type) {
+        return false;
       }
       in.take(size);
     }
   }
-  return false;
+  return true;
 }
 
 class FileChecks final : public rocksdb::FileSystemWrapper {
@@ -87,8 +88,8 @@ class FileChecks final : public rocksdb::FileSystemWrapper {
   rocksdb::IOStatus check_manifest(const std::string& path) {
     std::string manifest;
     const auto status = rocksdb::ReadFileToString(target(), path, &manifest);
-    return status.ok() && has_gap(manifest)
-               ? rocksdb::IOStatus::Corruption("records of the MANIFEST are zeroed", path)
+    return status.ok() && !is_plausible_manifest(manifest)
+               ? rocksdb::IOStatus::Corruption("a record of the MANIFEST is corrupt", path)
                : status;
   }
 

@@ -16,6 +16,7 @@ inline constexpr std::uint32_t table_format_version = 5;
 //   size ends the process with bad_alloc, and a corrupt version with an assertion.
 // - A MANIFEST with zeros between its records. RocksDB takes them for padding, so the state would
 //   lack the tables that the zeroed records have added.
+// - A MANIFEST with a record of an unknown type. RocksDB 9.10 may read that in an endless loop.
 [[nodiscard]] std::shared_ptr<rocksdb::FileSystem> with_file_checks(
     const std::shared_ptr<rocksdb::FileSystem>& base);
 
