@@ -58,6 +58,7 @@ starling_library(starling_simulator
     scenarios/operators.cc
     scenarios/origins.cc
     scenarios/preloads.cc
+    scenarios/repairs.cc
     scenarios/tombstones.cc
     scenarios/semantics.cc
     scenarios/slow_links.cc

@@ -513,6 +513,7 @@ std::span<const Scenario> scenarios() {
     std::ranges::copy(scenarios_of_states(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_copies(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_admission(), std::back_inserter(list));
+    std::ranges::copy(scenarios_of_repairs(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_formats(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_slow_links(), std::back_inserter(list));
     std::ranges::copy(scenarios_of_catching_up(), std::back_inserter(list));

@@ -40,6 +40,7 @@ void play_row(Stage& stage, const SemanticsRow& row);
 [[nodiscard]] std::span<const Scenario> scenarios_of_origins();
 [[nodiscard]] std::span<const Scenario> scenarios_of_operators();
 [[nodiscard]] std::span<const Scenario> scenarios_of_admission();
+[[nodiscard]] std::span<const Scenario> scenarios_of_repairs();
 [[nodiscard]] std::span<const Scenario> scenarios_of_tombstones();
 [[nodiscard]] std::span<const Scenario> scenarios_of_states();
 [[nodiscard]] std::span<const Scenario> scenarios_of_copies();
