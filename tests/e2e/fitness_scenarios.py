@@ -274,7 +274,8 @@ def scenario_cluster_clients_leave_a_full_member(lab):
 def scenario_split_redirects_when_the_new_member_has_the_writes(lab):
     """a client that follows MOVED to a member that lagged pops no job twice and loses no APPEND"""
     redis = need_redis_py()
-    a = lab.node("a", "--shard", "s1", "--slots", "0-16383")
+    # A split takes only a connected member, and c is frozen for as long as the writes take.
+    a = lab.node("a", "--shard", "s1", "--slots", "0-16383", "--peer-timeout-ms", str(PATIENCE * 1000))
     c = lab.node("c", join=[a])
     tag = "{" + key_in(range(8192, 16384)) + "}"
     client = redis.RedisCluster("127.0.0.1", port_of(a), decode_responses=True)
