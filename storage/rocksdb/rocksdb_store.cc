@@ -35,7 +35,6 @@ struct RocksDbStore::Parts {
         facts(std::move(facts_opened)) {}
 
   [[nodiscard]] StoreResult<void> open_log_and_state(const Options& options);
-  [[nodiscard]] StoreResult<void> check_damage(bool accept_loss);
 
   // Deletes the ballast before it reports a full disk.
   [[nodiscard]] bool disk_is_full();
@@ -167,39 +166,27 @@ StoreError as_refusal(StoreError error, const std::filesystem::path& directory) 
 
 }  // namespace
 
+// The state opens only after the check. RocksDB takes a corrupt last record of its MANIFEST for a
+// torn one, and deletes the tables of that record, which may be the only copy of their rows.
 StoreResult<void> RocksDbStore::Parts::open_log_and_state(const Options& options) {
   failpoint = options.failpoint;
   const std::uint64_t segment_bytes =
       options.log_segment_bytes.value_or(segment_bytes_for(directory.path()));
-  auto opened_log = SegmentLog::open(directory.log(), {segment_bytes, failpoint});
-  if (!opened_log) {
-    return std::unexpected(as_refusal(opened_log.error(), directory.path()));
-  }
-  log = std::move(*opened_log);
-  auto opened_state = StateDatabase::open(
-      directory.state(), directory.incoming(), free_space, *log,
-      {new_block_cache(options.block_cache_bytes), options.pending_compaction_limit_bytes,
-       options.state_file_bytes, options.open_state_files, options.env, failpoint, damage});
-  if (!opened_state) {
-    return std::unexpected(as_refusal(opened_state.error(), directory.path()));
-  }
-  state = std::move(*opened_state);
-  return sync_directory(directory.path());  // log/ and state/ may be new entries in it
-}
-
-StoreResult<void> RocksDbStore::Parts::check_damage(bool accept_loss) {
-  const std::uint64_t w = state->position();
-  const auto examined = log->examine(w);
-  if (!examined) {
-    return std::unexpected(as_refusal(examined.error(), directory.path()));
-  }
-  const Evidence found{*examined, w, outside.found()};
+  log = TRY(SegmentLog::open(directory.log(), {segment_bytes, failpoint}));
+  const auto w = TRY(StateDatabase::find_position(directory.state()));
+  const auto examined = TRY(log->examine(w));
+  const Evidence found{examined, w, outside.found()};
   accepted_damage = find_damage(found);
-  if (accepted_damage && !accept_loss) {
+  if (accepted_damage && !options.accept_loss) {
     return std::unexpected(
         refused(fmt::format("data directory {} is corrupt: {}; {}", directory.path().string(),
                             *accepted_damage, restore_log_advice())));
   }
+  state = TRY(StateDatabase::open(
+      directory.state(), directory.incoming(), free_space, *log,
+      {new_block_cache(options.block_cache_bytes), options.pending_compaction_limit_bytes,
+       options.state_file_bytes, options.open_state_files, options.env, failpoint, damage}));
+  TRY(sync_directory(directory.path()));  // log/ and state/ may be new entries in it
   // If no part of the log continues the state, the log continues empty behind W.
   TRY(log->begin(what_continues(found), std::max(found.synced(), w)));
   return outside.write(log->synced());
@@ -232,8 +219,9 @@ StoreResult<std::unique_ptr<RocksDbStore>> RocksDbStore::open(const std::filesys
                     "and start again",
                     parts->directory.path().string())});
   }
-  TRY(parts->open_log_and_state(options));
-  TRY(parts->check_damage(options.accept_loss));
+  if (const auto opened = parts->open_log_and_state(options); !opened) {
+    return std::unexpected(as_refusal(opened.error(), parts->directory.path()));
+  }
   parts->lay_in_ballast();
   return std::unique_ptr<RocksDbStore>(new RocksDbStore(std::move(parts)));
 }

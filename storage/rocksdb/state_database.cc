@@ -115,6 +115,15 @@ rocksdb::Options StateDatabase::database_options() const {
   return options;
 }
 
+StoreResult<std::uint64_t> StateDatabase::find_position(const std::filesystem::path& path) {
+  TRY(recover_folder_exchange(path));
+  if (const auto is_new = TRY(has_no_state(path)); is_new) {
+    return 0;
+  }
+  const auto state = TRY(open_state_folder(path));
+  return state->position();
+}
+
 StoreResult<std::unique_ptr<StateDatabase>> StateDatabase::open(const std::filesystem::path& path,
                                                                 std::filesystem::path incoming,
                                                                 const FreeSpace& free_space,

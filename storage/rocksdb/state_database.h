@@ -45,6 +45,8 @@ class StateDatabase : public StateReader {
     std::shared_ptr<DamageNotes> damage;
   };
 
+  // W of the state in `path`. Unlike `open`, it deletes no table that the MANIFEST does not name.
+  [[nodiscard]] static StoreResult<std::uint64_t> find_position(const std::filesystem::path& path);
   // `incoming` must be on the same file system, so that files can be moved into the database.
   [[nodiscard]] static StoreResult<std::unique_ptr<StateDatabase>> open(
       const std::filesystem::path& path, std::filesystem::path incoming,

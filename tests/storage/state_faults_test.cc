@@ -39,6 +39,7 @@ class StateWithHistory {
     checkpoint(*store_, store_->bounds().last, changes);
     rows_at_[store_->bounds().last] = rows_of(*store_);
   }
+  void truncate_log() { must(store_->truncate(store_->bounds().last + 1)); }
   void close() { store_.reset(); }
 
   [[nodiscard]] fs::path data() const { return dir_ / "data"; }
@@ -141,6 +142,24 @@ TEST_CASE_FIXTURE(StateWithHistory, "a record of the MANIFEST with another type 
     const std::string error = read_all();
     CHECK_SAYS(error, file.string());
   }
+}
+
+// To RocksDB, a last record that is longer than the file is torn. Only the log shows the loss.
+TEST_CASE_FIXTURE(StateWithHistory, "a refused start keeps the table of a corrupt last record") {
+  constexpr std::size_t high_byte_of_size = 5;
+  const fs::path file = manifest();
+  const std::size_t record = fs::file_size(file);
+  write_checkpoint(rows_of_round(1));
+  truncate_log();
+  close();
+
+  flip_byte(file, record + high_byte_of_size);
+  const std::string error = refusal(data());
+  CHECK_SAYS(error, "records between are lost");
+  REQUIRE(manifest() == file);
+  flip_byte(file, record + high_byte_of_size);
+  CHECK(read_all() == "");
+  CHECK(open(data())->snapshot()->position() == 2);
 }
 
 // RocksDB takes zeros in place of a record for padding, and continues at the next multiple of
