@@ -152,6 +152,15 @@ Failure cursor_failure(const Session& session, const Error& error) {
       .advice = "check --node, --prefix and --db; remove the --cursor-file to begin with all keys"};
 }
 
+// The client leaves a node that is not ready, but does not repeat the request.
+auto next_from_any_node(Watch& watch, std::size_t nodes, std::chrono::milliseconds wait) {
+  auto changes = watch.next(wait);
+  while (!changes && changes.error().code == ErrorCode::not_ready && nodes-- > 1) {
+    changes = watch.next(wait);
+  }
+  return changes;
+}
+
 }  // namespace
 
 int run_watch(Session& session, const Invocation& call) {
@@ -174,7 +183,8 @@ int run_watch(Session& session, const Invocation& call) {
   const bool is_once = call.has("--once");
   Outage outage(globals, "watch");
   for (bool has_begun = false;; has_begun = true) {
-    const auto changes = watch.next(is_once || !has_begun ? 0s : 1s);
+    const auto changes =
+        next_from_any_node(watch, options.endpoints.size(), is_once || !has_begun ? 0s : 1s);
     if (!changes && changes.error().code == ErrorCode::bad_request &&
         (has_begun || !cursor->empty())) {
       return fail(globals, cursor_failure(session, changes.error()));
