@@ -11,7 +11,7 @@ import signal
 import subprocess
 import threading
 
-from harness import BIN, ROOT, check, check_contains, check_equal, count_up, eventually, freeze, need_program
+from harness import BIN, ROOT, check, check_contains, check_equal, count_up, eventually, freeze, need_program, run_kvctl
 from power_cuts import Resp
 from relay import balancer
 from resp_client import Connection
@@ -377,8 +377,28 @@ def scenario_lost_key_spares_copies(lab):
     check_equal(hub.ok("get", "p:victim"), "precious", "the key at the hub")
 
 
+def scenario_restored_corrupt_edge_spares_hub(lab):
+    """an edge that is restored from a backup of its corrupt state deletes no item at its hub"""
+    edge, hub = lab.node("edge"), lab.node("hub")
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
+    edge.ok(*mirror)
+    edge.digest()
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+    for name, options in ("records", []), ("files", ["--files"]):
+        file = str(lab.path / f"{name}.backup")
+        edge.ok("backup", file, *options)
+        new = lab.node(name)
+        check_contains(new.kvctl("restore", file).stderr, "edge had corrupt data", "the warning of the restore")
+        check_equal(new.ok("redis", "SCARD", "p:set"), "3000", "the restored set")
+        for command in mirror, (*mirror, "--adopt"):
+            check_contains(new.kvctl(*command).stderr, "restored without the cursors", f"the refusal of {command}")
+        check_equal(hub.ok("redis", "SCARD", "p:set"), "3001", "the set at the hub")
+
+
 def scenario_corruption_during_backup(lab):
-    """--keep deletes nothing if the node finds corruption during the backup, and an export warns"""
+    """a backup during which the node finds corruption fails and displaces no other, and an export warns"""
     node = lab.node("sole")
     node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
     with Resp(node) as client:
@@ -393,9 +413,22 @@ def scenario_corruption_during_backup(lab):
         verified = node.kvctl("verify")
         backup.send_signal(signal.SIGCONT)
         check_equal(verified.returncode, 6, "verify")
-        check_contains(backup.communicate()[1], "--keep deletes nothing", "the warning of the backup")
-    check(good.exists(), "the good backup stays")
+        check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
+        check(backup.returncode != 0, "the backup fails")
+    check_equal(list((lab.path / "backups").iterdir()), [good], "the backups")
     check_contains(node.kvctl("export").stderr, "may lack items", "the warning of an export")
+
+
+def scenario_watch_passes_corrupt_node(lab):
+    """a new watch whose first node awaits a repair begins at the second"""
+    a, b, c = lab.cluster("a", "b", "c")
+    freeze(c.process)
+    a.ok("repair", "--from", "c")
+    c.kill()
+    b.ok("set", "key", "1")
+    done = run_kvctl("-n", f"{a.doors['client']},{b.doors['client']}", "watch", "--once")
+    check_equal((done.returncode, done.stderr), (0, ""), "the end of the watch")
+    check_contains(done.stdout, "key", "its output")
 
 
 def scenario_repair_without_data(lab):

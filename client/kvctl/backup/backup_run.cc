@@ -67,13 +67,7 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const
     return std::unexpected(failure_of(facts.error(), command, session));
   }
   if (facts->is_corrupt && displaces_backup(order)) {
-    cli::Failure failure = failure_of(
-        Error{ErrorCode::storage, "this node has found corrupt data, so its state may lack keys"},
-        command, session);
-    failure.advice =
-        "name another member with -n ADDR; `kvctl backup NAME.backup` saves the state of this "
-        "node in a new file";
-    return std::unexpected(std::move(failure));
+    return std::unexpected(corrupt_node(session, command));
   }
   if (session.slots() != shard::Slots::all()) {
     facts->slots = session.slots().text();
@@ -173,10 +167,6 @@ std::optional<cli::Failure> BackupRun::copy() {
     return index.error();
   }
   index_ = std::move(*index);
-  NodeQueries node = backup_queries(node_.session);
-  if (const auto facts = ask_facts(node); facts && facts->is_corrupt) {
-    node_.facts.is_corrupt = true;  // the node has found that during the copy
-  }
   if (order_.is_announced && !node_.facts.is_corrupt) {
     tell_members();
   }

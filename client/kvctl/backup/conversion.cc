@@ -107,6 +107,7 @@ FileResult<Index> Conversion::receive(BackupWriter& writer) {
   index.time_ms = original.time_ms;
   index.cut = original.cut;
   index.ends = original.ends;
+  index.is_of_corrupt_node = original.is_of_corrupt_node;
   index.predecessors = original.predecessors;
   index.slots = original.slots;
   cli::Progress progress(0, cli::Progress::Unit::keys);

@@ -35,6 +35,7 @@ class FileCopy {
     backup_.index().predecessors = options.node.predecessors;
     backup_.index().slots = options.node.slots;
     backup_.index().node = options.node.name;
+    backup_.index().is_of_corrupt_node = options.node.is_corrupt;
   }
 
   std::expected<Index, cli::Failure> run() {
@@ -46,15 +47,7 @@ class FileCopy {
     if (failure) {
       return std::unexpected(std::move(*failure));
     }
-    auto ends = ask_sealed_ends(node_);
-    if (!ends) {
-      return std::unexpected(failure_of(ends.error(), "backup", session_));
-    }
-    backup_.index().ends = std::move(*ends);
-    if (auto finished = writer_.finish(backup_.index()); !finished) {
-      return std::unexpected(failure_of(finished.error(), "backup"));
-    }
-    return std::move(backup_.index());
+    return finish_backup(session_, writer_, std::move(backup_.index()));
   }
 
  private:

@@ -210,7 +210,8 @@ std::string encode_index(const Index& index) {
     }
     put_bytes(facts, index.context);
   }
-  const bool has_count = index.key_count || !index.ends.empty();
+  const bool has_ends = !index.ends.empty() || index.is_of_corrupt_node;
+  const bool has_count = index.key_count || has_ends;
   if (!index.predecessors.empty() || !index.slots.empty() || has_count) {
     put_bytes(facts, index.predecessors);
   }
@@ -220,8 +221,11 @@ std::string encode_index(const Index& index) {
   if (has_count) {
     put_varint(facts, index.key_count.value_or(unknown_key_count));
   }
-  if (!index.ends.empty()) {
+  if (has_ends) {
     put_bytes(facts, index.ends);
+  }
+  if (index.is_of_corrupt_node) {
+    put_varint(facts, 1);
   }
   std::string out;
   put_bytes(out, facts);
@@ -267,6 +271,7 @@ std::optional<Index> decode_index(std::string_view section, Content content) {
   if (!facts.at_end()) {
     index.ends = facts.bytes();
   }
+  index.is_of_corrupt_node = !facts.at_end() && facts.varint() != 0;
   while (facts.ok() && in.ok() && !in.at_end()) {
     IndexEntry& entry = index.blocks.emplace_back();
     entry.head = read_head(in);

@@ -95,6 +95,7 @@ struct Index {
   // A version vector with the last op of each origin that is sealed in `cut`. Its own seals cover
   // the origins whose last op the node no longer knew. Empty before 0.4.0.
   std::string ends{};
+  bool is_of_corrupt_node = false;  // so keys or items may be missing
 
   [[nodiscard]] VersionVector applied() const;  // `cut`, decoded
   [[nodiscard]] Content content() const {

@@ -511,6 +511,14 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
       sources->backups.size() == 1 && !slots.empty()) {
     cli::print_note(globals, "restore", "this backup is of one shard, with the slots " + slots);
   }
+  for (const RestoreSource& source : sources->backups) {
+    if (source.index().is_of_corrupt_node) {
+      cli::print_note(globals, "restore",
+                      fmt::format("warning: {} had corrupt data, so its backup may lack keys or "
+                                  "items; the cursors of `mirror --up` are not restored",
+                                  source.index().node));
+    }
+  }
   auto shards = RecordLoader::find_shards(session);
   RestoreReport report(globals, call.has("--dry-run"), call.has("--replace"));
   std::optional<cli::Failure> evicted;

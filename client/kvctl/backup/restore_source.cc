@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "client/kvctl/backup/manifest.h"
+#include "client/kvctl/base/mirror_keys.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/migrate/follow/follow_notes.h"
 #include "common/try.h"
@@ -16,11 +17,15 @@ bool RestoreFilter::wants(const ObjectRecord& record) const {
   if ((db && record.db != *db) || cli::is_follow_note(record.db, record.key)) {
     return false;
   }
+  if (skips_upload_states && cli::is_upload_state(record.key)) {
+    return false;
+  }
   return !keys || (!is_internal(record.db, record.key) && keys->matches(record.key));
 }
 
 FileResult<RestoreSource> RestoreSource::open(Backup backup, RestoreFilter filter) {
   auto slots = TRY(slots_of(backup.file()));
+  filter.skips_upload_states = backup.index().is_of_corrupt_node;
   RestoreSource source(std::move(backup), std::move(filter), std::move(slots));
   TRY(source.check());
   return source;

@@ -18,6 +18,7 @@ namespace starling::backup {
 struct RestoreFilter {
   std::optional<Glob> keys;        // --keys
   std::optional<std::uint8_t> db;  // --db
+  bool skips_upload_states = false;
 
   [[nodiscard]] bool wants(const ObjectRecord& record) const;
 };

@@ -38,6 +38,7 @@ class SnapshotCopy {
     index_.predecessors = options_.node.predecessors;
     index_.slots = options_.node.slots;
     index_.node = options_.node.name;
+    index_.is_of_corrupt_node = options_.node.is_corrupt;
     KnownBlocks nothing(nullptr);
     Part opening{.known = std::move(nothing)};
     opening.answer = request(opening, "", 0);
@@ -199,15 +200,7 @@ class SnapshotCopy {
                                        seen, *keys_stored_)},
                      "backup", session_));
     }
-    auto ends = ask_sealed_ends(node_);
-    if (!ends) {
-      return std::unexpected(failure_of(ends.error(), "backup", session_));
-    }
-    index_.ends = std::move(*ends);
-    if (auto finished = writer_.finish(index_); !finished) {
-      return std::unexpected(failure_of(finished.error(), "backup"));
-    }
-    return std::move(index_);
+    return finish_backup(session_, writer_, std::move(index_));
   }
 
   cli::Session& session_;
@@ -309,6 +302,34 @@ NodeQueries backup_queries(cli::Session& session) {
           "backup",
           "up to 5 minutes, or as long as --timeout says",
           {.deadline = session.globals().timeout_or(5min)}};
+}
+
+std::expected<Index, cli::Failure> finish_backup(cli::Session& session, BackupWriter& writer,
+                                                 Index index) {
+  NodeQueries node = backup_queries(session);
+  const auto facts = ask_facts(node);
+  auto ends = facts ? ask_sealed_ends(node) : std::unexpected(facts.error());
+  if (!ends) {
+    return std::unexpected(failure_of(ends.error(), "backup", session));
+  }
+  if (facts->is_corrupt && !index.is_of_corrupt_node) {
+    return std::unexpected(corrupt_node(session, "backup"));
+  }
+  index.ends = std::move(*ends);
+  if (auto finished = writer.finish(index); !finished) {
+    return std::unexpected(failure_of(finished.error(), "backup"));
+  }
+  return index;
+}
+
+cli::Failure corrupt_node(const cli::Session& session, std::string_view command) {
+  cli::Failure failure = failure_of(
+      Error{ErrorCode::storage, "this node has found corrupt data, so its state may lack keys"},
+      command, session);
+  failure.advice =
+      "name another member with -n ADDR; `kvctl backup NAME.backup` saves the state of this "
+      "node in a new file";
+  return failure;
 }
 
 std::expected<Index, cli::Failure> copy_snapshot(cli::Session& session, BackupWriter& writer,

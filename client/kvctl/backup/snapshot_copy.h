@@ -48,6 +48,11 @@ struct CopyOptions {
                                                                const BackupFile* earlier,
                                                                const CopyOptions& options);
 
+// Completes the index and the file. Fails if the node has found corrupt data during the copy, so
+// that such a backup never displaces a good one.
+[[nodiscard]] std::expected<Index, cli::Failure> finish_backup(cli::Session& session,
+                                                               BackupWriter& writer, Index index);
+
 // Also for restores: an old node does not know the commands of backups. `is_greeted`: a node has
 // let in another client than that of the session.
 [[nodiscard]] cli::Failure failure_of(const Error& error, std::string_view command,
@@ -56,5 +61,6 @@ struct CopyOptions {
 // True if the error of a later request means that the backup must begin again.
 [[nodiscard]] bool has_lost_snapshot(const Error& error);
 [[nodiscard]] cli::Failure lost_snapshot(const Error& error, const cli::Session& session);
+[[nodiscard]] cli::Failure corrupt_node(const cli::Session& session, std::string_view command);
 
 }  // namespace starling::backup

@@ -4,14 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
 #include <starling/options.h>
 
-namespace starling::cli {
+#include "client/kvctl/base/mirror_keys.h"
 
-// The keys that the mirror keeps at the edge begin so.
-inline constexpr std::string_view mirror_state_prefix = "starling.mirror:";
+namespace starling::cli {
 
 struct MirrorPlan {
   std::string prefix;
