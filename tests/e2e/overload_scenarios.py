@@ -97,6 +97,7 @@ def scenario_overload(lab):
         check_contains(node.kvctl("doctor").stdout, "was overloaded", "kvctl doctor")
     finally:
         crowd.stop()
+    one.ask(b"DEL", b"big")  # the requests that still wait would take a slow machine minutes
     eventually(lambda: crowd.read(0.1) or all(d.endswith(b"\r\n%d\r\n" % (crowd.sent - 1)) for d in crowd.received.values()),
                "every request is answered")  # fmt: skip
     crowd.check_order()
