@@ -511,6 +511,8 @@ constexpr auto all = std::to_array<Mutant>({
            "watch_at_lost_leader", 0},
     Mutant{"leader_uses_own_clock", "a new leader does not continue the clock of S",
            "leader_with_clock_ahead", 0},
+    Mutant{"due_key_tried_again", "the leader repeats the delete of a key that waits for a batch",
+           "expiry_awaits_slow_commit", 0},
     Mutant{"strong_never_stable", "resets of S never count as stable", "deleted_strong_counter", 0},
     Mutant{"pending_rule_serves", "the leader serves the keys of a pending rule",
            "rule_waits_for_writes", 0},

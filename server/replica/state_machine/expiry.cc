@@ -247,6 +247,9 @@ void Expiry::check_strong(Group& group, Turn turn, const Time& time) {
     strong_due_.insert(turn.key);
     turns_.emplace(time.now.monotonic_us + step_us, std::move(turn));
     return;
+  } else if (strong_due_.contains(turn.key) && !mutant("due_key_tried_again")) {
+    turns_.emplace(time.now.monotonic_us + backfill_us, std::move(turn));  // it waits for a batch
+    return;
   }
   Findings findings;
   const auto ran = group.run(

@@ -282,6 +282,24 @@ void deleted_strong_counter(Stage& stage) {
       "R9.2", "the tombstone of a strong counter stays");
 }
 
+void expiry_awaits_slow_commit(Stage& stage) {
+  constexpr std::uint64_t counters = 100;
+  sole_voter(stage);
+  for (std::uint64_t i = 0; i < counters; ++i) {
+    stage.redis(0, "HINCRBY s:hash " + std::to_string(i) + " 1");
+  }
+  stage.expect_redis(0, "PEXPIRE s:hash 300", std::int64_t{1});
+  stage.hold_syncs(0);
+  stage.run(500 * ms);
+  const std::uint64_t visited = stage.view(0).cells_visited;
+  stage.run(500 * ms);
+  stage.expect(stage.view(0).cells_visited < visited + counters, "R4.4",
+               "the leader reads an expired key again and again while a commit is slow");
+  stage.cluster().hold_syncs(0, false);
+  stage.run(second);
+  stage.expect_redis(0, "DBSIZE", std::int64_t{0});
+}
+
 void flush_keeps_rules(Stage& stage) {
   const NodeIndex leader = strong_cluster(stage);
   const NodeIndex node = other_voter(leader);
@@ -333,6 +351,8 @@ constexpr std::array of_strong_requests{
              refused_setid},
     Scenario{"deleted_strong_counter", "the tombstone of a strong counter goes",
              deleted_strong_counter},
+    Scenario{"expiry_awaits_slow_commit", "an expired key costs no work while it waits for a batch",
+             expiry_awaits_slow_commit},
     Scenario{"flush_keeps_rules", "a flush is strong, and keeps the rules", flush_keeps_rules},
 };
 
