@@ -113,8 +113,10 @@ def scenario_regions_apart(lab):
     """two regions with a member of each shard keep writing all slots while they are apart, and merge afterwards"""
     cluster = ShardedCluster(lab, members=2)
     east, west = zip(*(shard.nodes for shard in cluster.shards))
-    for node in east:
-        node.ok("partition", *(other.name for other in west))
+    # From both sides: otherwise a node that dials has a link until the other one has read its name.
+    for here, there in (east, west), (west, east):
+        for node in here:
+            node.ok("partition", *(other.name for other in there))
     for one, two in east, west:
         for node in one, two:
             eventually(lambda: count_up(node) == 0 and b"known_nodes:2" in ask(node, "CLUSTER INFO"), f"{node.name} sees only its region")
@@ -124,7 +126,7 @@ def scenario_regions_apart(lab):
         eventually(one.is_ready, f"{one.name} is ready")
     west[0].restart()
     eventually(lambda: ask(west[0], "GET a") == moved("a", west[1]), "a node that restarts meanwhile finds the shard of its region")
-    for node in east:
+    for node in cluster.nodes:
         node.ok("heal")
     cluster.wait_converged()
     check_equal([ask(node, f"GET {key}") for key, node in zip("bbaa", cluster.nodes)], [b"4"] * 4, "the merged counters")
