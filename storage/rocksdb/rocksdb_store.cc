@@ -9,6 +9,7 @@
 
 #include "common/try.h"
 #include "storage/disk/facts.h"
+#include "storage/disk/folder_exchange.h"
 #include "storage/disk/position_file.h"
 #include "storage/disk/segment_log.h"
 #include "storage/expanded_snapshot.h"
@@ -173,6 +174,7 @@ StoreResult<void> RocksDbStore::Parts::open_log_and_state(const Options& options
   const std::uint64_t segment_bytes =
       options.log_segment_bytes.value_or(segment_bytes_for(directory.path()));
   log = TRY(SegmentLog::open(directory.log(), {segment_bytes, failpoint}));
+  TRY(recover_folder_exchange(directory.state()));
   const auto w = TRY(StateDatabase::find_position(directory.state()));
   const auto examined = TRY(log->examine(w));
   const Evidence found{examined, w, outside.found()};

@@ -116,7 +116,6 @@ rocksdb::Options StateDatabase::database_options() const {
 }
 
 StoreResult<std::uint64_t> StateDatabase::find_position(const std::filesystem::path& path) {
-  TRY(recover_folder_exchange(path));
   if (const auto is_new = TRY(has_no_state(path)); is_new) {
     return 0;
   }
@@ -129,7 +128,6 @@ StoreResult<std::unique_ptr<StateDatabase>> StateDatabase::open(const std::files
                                                                 const FreeSpace& free_space,
                                                                 const SegmentLog& log,
                                                                 Options options) {
-  TRY(recover_folder_exchange(path));
   std::unique_ptr<StateDatabase> state(
       new StateDatabase(path, std::move(incoming), free_space, log, std::move(options)));
   TRY(state->open_database());
