@@ -255,8 +255,8 @@ std::optional<cli::Failure> BackupRun::prune() {
 
 void BackupRun::warn_of_missing_writes() const {
   if (node_.facts.is_corrupt && !order_.point) {
-    note(fmt::format("warning: {} has found corrupt data, so the backup may lack keys or items{}",
-                     node_.facts.name, order_.keep > 0 ? ", and --keep deletes nothing" : ""));
+    note(fmt::format("warning: {} has found corrupt data, so the backup may lack keys or items",
+                     node_.facts.name));
   }
   if (node_.refusal) {
     note("warning: this is an old state, without the later writes of the cluster: " +
