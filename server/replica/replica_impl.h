@@ -210,6 +210,7 @@ class Replica::Impl {
   void note_fitness(View& view, Now now) const;
   void note_shard(View& view) const;
   void note_stalls(View& view) const;
+  [[nodiscard]] std::string overview(Now now) const;
   [[nodiscard]] std::string status(Now now, const DigestRound* round) const;
 
   Store& store_;

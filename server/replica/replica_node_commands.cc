@@ -11,6 +11,7 @@
 #include "server/replica/log_pages.h"
 #include "server/replica/replica_impl.h"
 #include "server/replica/write_barrier.h"
+#include "wire/overview.h"
 #include "wire/restore.h"
 
 namespace starling::replica {
@@ -219,6 +220,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
   } else if (code == CommandCode::backup || code == CommandCode::scan ||
              code == CommandCode::export_ || code == CommandCode::verify) {
     pages_.read(request, command, now);
+  } else if (wire::is_overview(command)) {
+    pending_.reply(request, wire::Result(overview(now)));
   } else if (code == CommandCode::status && command.number == 1 && readiness_.joined()) {
     digests_.begin(request, now);
   } else {

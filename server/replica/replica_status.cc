@@ -1,4 +1,4 @@
-// The figures of this node and its peers, and the JSON of `status`.
+// The figures of this node and its peers, and the JSON of `status` and its overview.
 #include <algorithm>
 #include <cstdlib>
 #include <iterator>
@@ -215,17 +215,32 @@ void write_shard(JsonWriter& json, const ShardView& shard) {
   json.end_object();
 }
 
-void write_peer(JsonWriter& json, const PeerView& peer, const wire::Member* member) {
+void write_predecessors(JsonWriter& json, const Replicator& replicator) {
+  json.key("predecessors").begin_array();
+  for (const std::uint64_t node : replicator.membership().predecessors()) {
+    json.value(std::to_string(node));
+  }
+  json.end_array();
+}
+
+void write_peer_overview(JsonWriter& json, const PeerView& peer, const View& view,
+                         const Replicator& replicator) {
+  const wire::Member* const member = replicator.members().find(peer.node);
+  const bool is_refused = !replicator.connections().refused_for_good().empty();
   json.key("name").value(peer.name);
   json.key("node").value(std::to_string(peer.node));
-  json.key("peer").value(peer.address);
-  json.key("zone").value(peer.zone);
   json.key("client").value(member != nullptr ? member->client_address : "");
   json.key("state").value(peer.cut ? "cut" : peer.connected ? "up" : "down");
+  json.key("ahead_ops").value(peer.ahead_ops);
+  json.key("may_forget").value(!is_refused && may_forget(peer, view.peers));
+}
+
+void write_peer_details(JsonWriter& json, const PeerView& peer) {
+  json.key("peer").value(peer.address);
+  json.key("zone").value(peer.zone);
   json.key("fitness").value(name_of(peer.fitness));
   json.key("breaker").value(name(peer.breaker));
   json.key("behind_ops").value(peer.behind_ops);
-  json.key("ahead_ops").value(peer.ahead_ops);
   json.key("stalled_ms").value(peer.stall.longest_ms());
   json.key("log_bytes").value(peer.log_bytes);
   json.key("below_log").value(peer.below_log);
@@ -578,6 +593,40 @@ void Replica::Impl::note_shard(View& view) const {
   }
 }
 
+// Every user may read it, so it has no key, no value and no text of a problem.
+std::string Replica::Impl::overview(Now now) const {
+  const View view = this->view(now);
+  JsonWriter json;
+  json.begin_object();
+  json.key("cluster").value(config_.cluster);
+  json.key("name").value(config_.name);
+  json.key("node").value(std::to_string(node_));
+  json.key("client").value(config_.client_address);
+  json.key("redis").value(config_.resp_address);
+  json.key("ready_for_writes").value(view.ready && view.not_ready.empty());
+  json.key("corrupt").value(view.has_damaged_data);
+  json.key("state_syncs").value(view.state_syncs);
+  if (view.shard) {
+    json.key("shard").begin_object();
+    json.key("name").value(view.shard->claim.name);
+    json.key("slots").value(view.shard->claim.slots.text());
+    json.end_object();
+  }
+  if (view.data.in_force.max_bytes > 0) {
+    json.key("data").begin_object().key("evicted_keys").value(view.data.evicted_keys).end_object();
+  }
+  write_predecessors(json, replicator_);
+  json.key("members").begin_array();
+  for (const PeerView& peer : view.peers) {
+    json.begin_object();
+    write_peer_overview(json, peer, view, replicator_);
+    json.end_object();
+  }
+  json.end_array();
+  json.end_object();
+  return json.take();
+}
+
 std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   const View view = this->view(now);
   const wire::DigestReply* const own = digest_in(round, node_);
@@ -599,7 +648,6 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   json.key("disk_format").value(store_.format());
   json.key("disk_full").value(!store_.has_room_to_grow(0));
   json.key("disk_low").value(view.is_disk_low);
-  json.key("corrupt").value(view.has_damaged_data);
   if (view.resources) {
     json.key("disk_free_bytes").value(view.resources->disk_free_bytes);
     json.key("disk_total_bytes").value(view.resources->disk_total_bytes);
@@ -628,18 +676,14 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   if (view.data.in_force.max_bytes > 0) {
     write_data(json.key("data"), view.data);
   }
-  json.key("predecessors").begin_array();
-  for (const std::uint64_t node : replicator_.membership().predecessors()) {
-    json.value(std::to_string(node));
-  }
-  json.end_array();
+  write_predecessors(json, replicator_);
   view.write_removed(json);
   write_broken_links(json, replicator_.links(), now);
   json.key("members").begin_array();
   for (const PeerView& peer : view.peers) {
     json.begin_object();
-    write_peer(json, peer, replicator_.members().find(peer.node));
-    json.key("may_forget").value(expelled.empty() && may_forget(peer, view.peers));
+    write_peer_overview(json, peer, view, replicator_);
+    write_peer_details(json, peer);
     if (const Link* link = replicator_.link_to(peer.node)) {
       json.key("has_format_4").value(has_key_rows(link->features.key_rows));
     }

@@ -211,7 +211,8 @@ def scenario_evictions_fail_a_restore_or_import(lab):
         other.ok(command, file, "--dry-run")
     for node in cluster.nodes:
         run_all(node, "ACL SETUSER keys on >secret ~* +restore")
-    cache.ok("--user", "keys", "restore", backup, "--keys", "*", env={"KVCTL_PASSWORD": "secret"})  # may not read the figure
+    said = cache.fails(7, "--user", "keys", "restore", backup, "--keys", "*", env={"KVCTL_PASSWORD": "secret"})
+    check("--max-data" in said, f"the same for a user who may not see the status: {said}")
     run_all(cache, "CONFIG SET maxmemory 100mb")
     other.ok("restore", backup, "--replace")
     other.ok("import", export)

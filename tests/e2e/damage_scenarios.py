@@ -352,10 +352,18 @@ def scenario_lost_row_stays_local(lab):
     check_equal([c.ok("redis", *command) for command in (["SCARD", "set"], ["DBSIZE"])], ["3001", "3001"], "the set and all keys")
 
 
+def login_for_backups(lab, node):
+    """Returns the options of a user who has only the permissions of a backup."""
+    node.ok("redis", "ACL", "SETUSER", "backup", "on", ">secret", "%R~*", "+dump", "+acl|list")
+    (lab.path / "password").write_text("secret\n")
+    return "--user", "backup", "--password-file", str(lab.path / "password")
+
+
 def scenario_lost_key_spares_copies(lab):
     """a node that has lost a key deletes it neither at its hub, nor at a reader of the feed, nor in its backups"""
     edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
-    backups = [("backup", str(lab.path / "backups"), "--files", "--keep", "1"), ("backup", str(lab.path / "nightly.backup"))]
+    backup = (*login_for_backups(lab, edge), "backup")
+    backups = [(*backup, str(lab.path / "backups"), "--files", "--keep", "1"), (*backup, str(lab.path / "nightly.backup"))]
     mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
     watch = ("watch", "--prefix", "p:", "--once", "--cursor-file", str(lab.path / "cursor"))
     edge.ok("redis", "MSET", "p:victim", "precious", "p:other", "1")
@@ -383,12 +391,13 @@ def scenario_restored_corrupt_edge_spares_hub(lab):
     mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
     edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
     edge.ok(*mirror)
+    login = login_for_backups(lab, edge)
     edge.digest()
     restart_without_row(edge, b"victim")
     check_equal(edge.kvctl("verify").returncode, 6, "verify")
     for name, options in ("records", []), ("files", ["--files"]):
         file = str(lab.path / f"{name}.backup")
-        edge.ok("backup", file, *options)
+        edge.ok(*login, "backup", file, *options)
         new = lab.node(name)
         check_contains(new.kvctl("restore", file).stderr, "edge had corrupt data", "the warning of the restore")
         check_equal(new.ok("redis", "SCARD", "p:set"), "3000", "the restored set")
@@ -397,8 +406,30 @@ def scenario_restored_corrupt_edge_spares_hub(lab):
         check_equal(hub.ok("redis", "SCARD", "p:set"), "3001", "the set at the hub")
 
 
+def scenario_export_of_corrupt_edge_spares_hub(lab):
+    """the export of a corrupt edge warns and lacks the cursors of its uploads, so its import deletes no item at the hub"""
+    edge, hub, new = lab.node("edge"), lab.node("hub"), lab.node("new")
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
+    edge.ok(*mirror)
+    with Resp(edge) as client:
+        client.ask_all([(b"SET", b"starling.mirror:up:\xff", b"of a prefix that is no text")])
+    file = lab.path / "export.ndjson"
+    export = (*login_for_backups(lab, edge), "export", str(file))
+    edge.ok(*export)
+    check_equal(len(file.read_text().splitlines()), 3, "the lines of an intact edge")
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+
+    check_contains(edge.kvctl(*export).stderr, "edge has found corrupt data", "the warning")
+    check_equal([json.loads(line)["key"] for line in file.read_text().splitlines()], ["p:set"], "the exported keys")
+    new.ok("import", str(file))
+    new.ok(*mirror, "--adopt")
+    check_equal([node.ok("redis", "SCARD", "p:set") for node in (hub, new)], ["3001"] * 2, "the set at both sides")
+
+
 def scenario_corruption_during_backup(lab):
-    """a backup during which the node finds corruption fails and displaces no other, and an export warns"""
+    """a backup during which the node finds corruption fails and displaces no other"""
     node = lab.node("sole")
     node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
     with Resp(node) as client:
@@ -416,7 +447,49 @@ def scenario_corruption_during_backup(lab):
         check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
         check(backup.returncode != 0, "the backup fails")
     check_equal(list((lab.path / "backups").iterdir()), [good], "the backups")
-    check_contains(node.kvctl("export").stderr, "may lack items", "the warning of an export")
+
+
+def scenario_repair_during_backup(lab):
+    """a backup of files fails and displaces no other if the node finds corruption and repairs itself meanwhile"""
+    a, _ = lab.cluster("a", "b")
+    backups = lab.path / "backups"
+    a.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    with Resp(a) as client:
+        client.ask_all([(b"SET", b"key %d" % i, random.randbytes(4000)) for i in range(1500)])
+    a.wait_converged()
+    a.ok("backup", str(backups), "--files")
+    (good,) = backups.iterdir()
+    restart_without_row(a, b"victim")
+    eventually(a.is_ready, "a is ready")
+    command = [BIN / "kvctl", "-n", a.doors["client"], "backup", backups, "--files", "--keep", "1", "--rate", "1", "--full"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backup:
+        eventually(lambda: len(list(backups.iterdir())) > 1, "the backup has begun")
+        backup.send_signal(signal.SIGSTOP)
+        try:
+            a.kvctl("verify")
+            eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1, "a has repaired itself")
+        finally:
+            backup.send_signal(signal.SIGCONT)
+        check_contains(backup.communicate()[1], "has copied the state of a member", "the error of the backup")
+    check_equal((backup.returncode, list(backups.iterdir())), (1, [good]), "its exit code, and the backups")
+
+
+def scenario_no_load_at_corrupt_node(lab):
+    """a node that has lost a counter refuses restores and imports, which would double it after the repair"""
+    a, b = lab.cluster("a", "b")
+    a.ok("redis", "INCRBY", "victim", "100")
+    a.wait_converged()
+    loads = [("restore", str(lab.path / "good.backup")), ("import", str(lab.path / "good.ndjson"))]
+    a.ok("backup", loads[0][1])
+    a.ok("export", loads[1][1])
+    b.stop()
+    restart_without_row(a, b"victim")
+    check_equal(a.kvctl("verify").returncode, 6, "verify")
+    for load in loads:
+        check_contains(a.fails(7, *load), "a has found corrupt data", f"the refusal of {load[0]}")
+    b.start()
+    eventually(a.is_ready, "a has repaired itself")
+    check_equal(a.ok("get", "victim"), "100", "the counter")
 
 
 def scenario_watch_passes_corrupt_node(lab):

@@ -289,3 +289,41 @@ def scenario_another_node_that_is_behind(lab):
         eventually(lambda: b.kvctl(*words).returncode == 0, "a run at b", step=0.001)
         a.wait_converged()
         check_equal(a.ok("get", "n"), "40000", "the counter")
+
+
+def scenario_another_node_without_the_status(lab):
+    """a user who may not see the status does not resume while the node of the last run is unreachable"""
+    need_redis_py()
+    a, b = lab.cluster("a", "b")
+    a.ok("redis", "ACL", "SETUSER", "mover", "on", ">secret", "~*", "&*", "+@all", "-crdt.status")
+    with source() as redis:
+        there = client(redis.address)
+        words = ["--user", "mover", "import", "--from-redis", redis.address, "--follow", "--until-caught-up"]
+        password = {"KVCTL_PASSWORD": "secret"}
+        there.set("n", 0)
+        a.ok(*words, env=password)
+        a.wait_converged()
+        a.ok("partition")
+        there.incr("n")
+        a.ok(*words, env=password)
+        eventually(lambda: count_up(b) == 0, "b misses a")
+        check_contains(b.fails(1, *words, env=password), "the node a, which is unreachable", "the refusal")
+        a.ok("heal")
+        a.wait_converged()
+        check_equal(b.ok("get", "n"), "1", "the counter")
+
+
+def scenario_import_that_cannot_see_resume_points(lab):
+    """an import by a user who cannot delete the resume point warns, and its advice keeps a counter right"""
+    need_redis_py()
+    a = lab.node("a")
+    a.ok("redis", "ACL", "SETUSER", "app", "on", ">secret", "~app:*", "+@all")
+    with source() as redis:
+        there = client(redis.address)
+        there.set("app:n", 1)
+        follow(a, redis.address)
+        there.incr("app:n", 10)
+        done = a.kvctl("--user", "app", "import", "--from-redis", redis.address, env={"KVCTL_PASSWORD": "secret"})
+        check_contains(done.stderr, "needs --fresh", "the warning")
+        a.ok("import", "--from-redis", redis.address, "--follow", "--until-caught-up", "--fresh")
+        check_equal(a.ok("get", "app:n"), "11", "the counter")

@@ -266,6 +266,8 @@ def scenario_adoption_that_could_undo_newer_keys(lab):
     edge.ok("restore", f"{edge.data}.backup", "--keys", "shop:*")
     refused = once(edge, hub, "--up", "shop:", "--adopt")
     check_contains(refused.stderr, "restored without the cursors", "the refusal after a restore")
+    run_all(edge, "ACL SETUSER default -crdt.status")
+    check_equal(once(edge, hub, "--up", "shop:", "--adopt").stderr, refused.stderr, "the refusal of a user who may not see the status")
     follow_advice(edge, hub, "up", "shop:", refused.stderr)
     check_equal((keys_of(edge, "shop:"), keys_of(hub, "shop:")), (NEW, NEW), "the keys after the advice")
 

@@ -79,7 +79,8 @@ def scenario_manifests_are_complete(lab):
     check_equal((len(manifests), len(list(backups.glob("*/*.backup")))), (2, 4), "manifests and backups after --keep 2")
 
     check_contains(first.fails(2, "backup", lab.path / "one.backup"), "--this-shard", "a file for two shards")
-    first.ok("backup", lab.path / "one.backup", "--this-shard")
+    first.ok("user", "set", "saver", "on", ">secret", "%R~*", "+dump", "+acl|list")
+    first.ok("--user", "saver", "backup", lab.path / "one.backup", "--this-shard", env={"KVCTL_PASSWORD": "secret"})
     check_contains(second.kvctl("restore", lab.path / "one.backup").stderr, "with the slots 0-8191", "a restore of one shard")
 
     second.kill()

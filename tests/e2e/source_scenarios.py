@@ -85,6 +85,8 @@ def scenario_a_journal_of_other_keys(lab):
 def scenario_a_journal_of_another_node(lab):
     """an import does not skip the pages that a node with another directory has got"""
     a, b, journal = lab.node("a"), lab.node("b"), lab.path / "journal"
+    for node in a, b:
+        Door(node.doors["resp"]).ok("ACL SETUSER default -crdt.status")  # the check needs no permission
     with server("--enable-debug-command", "yes") as redis:
         Door(redis.address).ok("DEBUG POPULATE 20000")
         words = ["import", "--from-redis", redis.address, "--journal", journal]
@@ -132,6 +134,7 @@ def scenario_a_new_copy_after_idle_connections_were_closed(lab):
 def scenario_sources_that_are_mistaken(lab):
     """the cluster itself, an empty dump and an archive are refused with their cause; --strict refuses a database that is not there"""
     a, b = lab.cluster("a", "b")
+    Door(a.doors["resp"]).ok("ACL SETUSER default -crdt.status")  # the check needs no permission
     for node in a, b:
         check_contains(a.fails(1, "import", "--from-redis", node.doors["resp"]), "a node of this cluster itself", "its own port")
     other = lab.node("other")

@@ -222,7 +222,7 @@ void BackupRun::warn_of_short_log() {
 }
 
 std::optional<cli::Failure> BackupRun::prune() {
-  if (order_.keep == 0 || node_.facts.is_corrupt) {
+  if (order_.keep == 0) {
     return std::nullopt;
   }
   std::optional<std::set<std::string>> listed;

@@ -222,7 +222,7 @@ Result<bool> ClusterData::admit_user(const std::string& name,
     if (is_in_use) {
       changes_.warnings.emplace_back(
           "the default user stays open to clients without a password, because the cluster has "
-          "keys; --default-user restores the one in the backup");
+          "keys or this user lacks +scan; --default-user restores the one in the backup");
       return false;
     }
     changes_.needs_login = !std::ranges::all_of(texts, lets_everybody_in);

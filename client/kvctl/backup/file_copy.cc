@@ -30,7 +30,8 @@ class FileCopy {
         writer_(writer),
         backup_(writer, earlier),
         known_(earlier),
-        pace_(options.mib_per_second << 20) {
+        pace_(options.mib_per_second << 20),
+        facts_(options.node) {
     backup_.index().cluster = options.node.cluster;
     backup_.index().predecessors = options.node.predecessors;
     backup_.index().slots = options.node.slots;
@@ -47,7 +48,7 @@ class FileCopy {
     if (failure) {
       return std::unexpected(std::move(*failure));
     }
-    return finish_backup(session_, writer_, std::move(backup_.index()));
+    return finish_backup(session_, facts_, writer_, std::move(backup_.index()));
   }
 
  private:
@@ -217,6 +218,7 @@ class FileCopy {
   NewBackup backup_;
   KnownBlocks known_;
   cli::Pace pace_;
+  NodeFacts facts_;  // before the copy
   std::string folder_;
   bool is_remote_ = false;
   bool has_lost_folder_ = false;

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/status_view.h"
@@ -39,7 +40,7 @@ cli::Session session_at(const NodeMember& member, cli::Globals globals) {
 }
 
 Result<NodeFacts> ask_facts(NodeQueries& node) {
-  const auto status = node.ask_for<std::string>({.code = CommandCode::status});
+  const auto status = node.ask_for<std::string>(cli::overview_command());
   if (!status && node.is_unanswered(status.error())) {
     return std::unexpected(status.error());
   }
@@ -63,6 +64,7 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
     facts.slots = view.shard->slots.text();
   }
   facts.is_corrupt = view.is_corrupt;
+  facts.state_syncs = view.state_syncs;
   facts.shard = view.shard ? view.shard->name : "";
   return facts;
 }

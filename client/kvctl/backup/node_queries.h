@@ -60,17 +60,18 @@ struct NodeMember {
 // A direct session with the login and the shard of `globals`.
 [[nodiscard]] cli::Session session_at(const NodeMember& member, cli::Globals globals);
 
-// All is empty for a user without the permission to see the status.
+// All is empty if a node before 0.4.0 refuses the user its status.
 struct NodeFacts {
   std::string cluster;
   std::string name;
   std::string unreachable_members;  // "b, c": the node cannot reach these
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
-  bool is_corrupt = false;     // the node has found corrupt data, or awaits a repair
-  std::string predecessors{};  // as in Index
-  std::string slots{};         // likewise
-  std::string shard{};         // its name
+  bool is_corrupt = false;       // the node has found corrupt data, or awaits a repair
+  std::int64_t state_syncs = 0;  // each repair adds one
+  std::string predecessors{};    // as in Index
+  std::string slots{};           // likewise
+  std::string shard{};           // its name
   std::vector<NodeMember> members{};
 };
 // Fails only if no node answers.

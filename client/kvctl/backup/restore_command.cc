@@ -25,6 +25,7 @@
 #include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/eviction_check.h"
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/shards.h"
 #include "common/try.h"
 #include "wire/restore.h"
@@ -120,6 +121,9 @@ class RestoreRun {
     const auto facts = ask_facts(loader_.node());
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
+    }
+    if (facts->is_corrupt) {
+      return cli::corrupt_target("restore", facts->name);
     }
     if (!facts->unreachable_members.empty()) {
       note(

@@ -200,7 +200,7 @@ class SnapshotCopy {
                                        seen, *keys_stored_)},
                      "backup", session_));
     }
-    return finish_backup(session_, writer_, std::move(index_));
+    return finish_backup(session_, options_.node, writer_, std::move(index_));
   }
 
   cli::Session& session_;
@@ -304,16 +304,24 @@ NodeQueries backup_queries(cli::Session& session) {
           {.deadline = session.globals().timeout_or(5min)}};
 }
 
-std::expected<Index, cli::Failure> finish_backup(cli::Session& session, BackupWriter& writer,
-                                                 Index index) {
+std::expected<Index, cli::Failure> finish_backup(cli::Session& session, const NodeFacts& before,
+                                                 BackupWriter& writer, Index index) {
   NodeQueries node = backup_queries(session);
   const auto facts = ask_facts(node);
   auto ends = facts ? ask_sealed_ends(node) : std::unexpected(facts.error());
   if (!ends) {
     return std::unexpected(failure_of(ends.error(), "backup", session));
   }
-  if (facts->is_corrupt && !index.is_of_corrupt_node) {
+  if (!before.is_corrupt && facts->is_corrupt) {
     return std::unexpected(corrupt_node(session, "backup"));
+  }
+  if (!before.is_corrupt && facts->state_syncs != before.state_syncs) {
+    cli::Failure failure = failure_of(
+        Error{ErrorCode::storage, "the node has copied the state of a member during the backup"},
+        "backup", session);
+    failure.cause = "its own state was corrupt, or far behind";
+    failure.advice = "run the backup again; earlier backups are unaffected";
+    return std::unexpected(std::move(failure));
   }
   index.ends = std::move(*ends);
   if (auto finished = writer.finish(index); !finished) {

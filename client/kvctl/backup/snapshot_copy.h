@@ -48,9 +48,10 @@ struct CopyOptions {
                                                                const BackupFile* earlier,
                                                                const CopyOptions& options);
 
-// Completes the index and the file. Fails if the node has found corrupt data during the copy, so
+// Completes the index and the file. Fails if the node has found corrupt data since `before`, so
 // that such a backup never displaces a good one.
 [[nodiscard]] std::expected<Index, cli::Failure> finish_backup(cli::Session& session,
+                                                               const NodeFacts& before,
                                                                BackupWriter& writer, Index index);
 
 // Also for restores: an old node does not know the commands of backups. `is_greeted`: a node has

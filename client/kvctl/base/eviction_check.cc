@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/status_view.h"
 
 namespace starling::cli {
@@ -11,7 +12,7 @@ namespace {
 
 // Uses a new connection, because the node may have restarted since the last call.
 StatusView current_status(const Globals& globals) {
-  const auto status = Session(globals).client().call<std::string>({.code = CommandCode::status});
+  const auto status = Session(globals).client().call<std::string>(overview_command());
   return parse_status(status.value_or("")).value_or(StatusView());
 }
 

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/status_view.h"
 
 namespace starling::cli {
@@ -26,7 +27,7 @@ std::expected<migration::RedisConnection, Failure> open_node_redis(
   if (globals.db > last_redis_db) {
     return std::unexpected(database_beyond_redis(globals.db));
   }
-  const auto status = session.client().call<std::string>({.code = CommandCode::status});
+  const auto status = session.client().call<std::string>(overview_command());
   if (status) {
     const StatusView view = parse_status(*status).value_or(StatusView());
     session.redis_address = view.redis;

@@ -10,6 +10,7 @@
 #include "server/resp/call.h"
 #include "server/resp/server.h"
 #include "server/resp/table/command_keys.h"
+#include "wire/overview.h"
 
 namespace starling::resp {
 namespace {
@@ -48,7 +49,8 @@ std::optional<NativeRefusal> refusal_of(const User& user, const CommandInfo& inf
 
 // A backup has the users with the keys of their passwords, and a restore can create users.
 std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Command& command) {
-  const bool writes_users = command.code == CommandCode::restore && command.db == internal_db;
+  const bool writes_users = command.code == CommandCode::restore && command.db == internal_db &&
+                            !is_upload_count(command.db, command.key);
   if (command.code != CommandCode::backup && !writes_users) {
     return std::nullopt;
   }
@@ -85,6 +87,9 @@ std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::C
 
 std::optional<NativeRefusal> native_refusal(const User& user, const wire::Request& request) {
   for (const wire::Command& command : request.commands) {
+    if (wire::is_overview(command)) {
+      continue;
+    }
     if (auto refused = refusal_of_users(user, command)) {
       return refused;
     }

@@ -582,5 +582,20 @@ TEST_CASE(
   CHECK(refusal("~* +restore +acl|setuser", CommandCode::restore, 255).empty());
 }
 
+TEST_CASE("the overview needs no permission, and the restore of an upload count none for users") {
+  const auto is_allowed = [](const std::string& rules, wire::Command command) {
+    wire::Request request;
+    request.commands.push_back(std::move(command));
+    return !resp::native_refusal(resp::User::parse("u", "on " + rules), request);
+  };
+  using wire::CommandCode;
+  CHECK(is_allowed("-@all", {CommandCode::status, 0, {}, {"overview"}, 0}));
+  CHECK(!is_allowed("-@all", {CommandCode::status, 0, {}, {"overview"}, 1}));
+  CHECK(!is_allowed("-@all", {CommandCode::status, 0, {}, {"overview", ""}, 0}));
+  CHECK(!is_allowed("-@all", {CommandCode::status, 0, {}, {}, 0}));
+  CHECK(is_allowed("~a:* +restore", {CommandCode::restore, 255, "a:starling.mirror:0", {}, 0}));
+  CHECK(!is_allowed("~a:* +restore", {CommandCode::restore, 255, "b:starling.mirror:0", {}, 0}));
+}
+
 }  // namespace
 }  // namespace starling::test

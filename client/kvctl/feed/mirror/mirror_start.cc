@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/status_view.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/mirror/adoption.h"
@@ -173,7 +174,7 @@ Result<std::string> MirrorStart::other_upload() {
 
 // A merge would take the values of a backup for new ones.
 Result<std::string> MirrorStart::restore_without_state() {
-  const auto status = edge_.client().call<std::string>({.code = CommandCode::status});
+  const auto status = edge_.client().call<std::string>(overview_command());
   if (!status && status.error().code != ErrorCode::refused) {
     return std::unexpected(status.error());
   }

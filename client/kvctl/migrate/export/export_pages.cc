@@ -1,13 +1,18 @@
 #include "client/kvctl/migrate/export/export_pages.h"
 
+#include <algorithm>
 #include <chrono>
 #include <condition_variable>
+#include <iterator>
+#include <string_view>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "client/kvctl/base/key_page.h"
+#include "client/kvctl/base/mirror_keys.h"
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/migrate/load/import_options.h"
 #include "common/try.h"
@@ -23,16 +28,20 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
           .number = bytes};
 }
 
+// A line begins like {"db":0,"key":"name", or has {"b64":"…"} for a key that is no text.
+bool has_upload_state(std::string_view line) {
+  constexpr std::string_view field = R"("key":)";
+  constexpr std::string_view in_base64 = R"({"b64":"c3RhcmxpbmcubWlycm9yOnVw)";
+  const std::size_t place = line.find(field);
+  const std::string_view key = place == line.npos ? "" : line.substr(place + field.size());
+  return key.starts_with('"') ? is_upload_state(key.substr(1)) : key.starts_with(in_base64);
+}
+
 }  // namespace
 
 void warn_of_missing_data(Shards& shards) {
   for (Shard& shard : shards) {
     const StatusView status = status_of_node(shard.session);
-    if (status.is_corrupt) {
-      print_note(shard.session.globals(), "export",
-                 fmt::format("warning: {} has found corrupt data, so the export may lack items",
-                             status.name));
-    }
     std::vector<std::string> names;
     for (const MemberView& member : status.members) {
       if (member.is_unreachable()) {
@@ -66,9 +75,33 @@ Result<std::vector<std::string>> ExportPages::next(std::int64_t since_ms) {
   std::erase_if(page.items, [](const std::string& line) {
     return line.starts_with(R"({"db":254,"key":"follow )");
   });
-  const std::scoped_lock lock(mutex_);
-  cursor_ = std::move(page.cursor);
+  std::ranges::copy_if(page.items, std::back_inserter(upload_states_), has_upload_state);
+  std::erase_if(page.items, has_upload_state);
+  {
+    const std::scoped_lock lock(mutex_);
+    cursor_ = std::move(page.cursor);
+  }
+  TRY(cursor_.empty() ? check_for_corruption() : Result<void>());
+  if (!has_more() && !has_met_corruption_) {
+    page.items.append_range(upload_states_);
+  }
   return std::move(page.items);
+}
+
+// After the last page of a shard, because the node may find the corruption during the export.
+Result<void> ExportPages::check_for_corruption() {
+  const auto overview = ask(session(), overview_command(), options_);
+  if (!overview && overview.error().code != ErrorCode::refused) {
+    return std::unexpected(overview.error());
+  }
+  const StatusView status = parse_status(overview.value_or("")).value_or(StatusView());
+  if (status.is_corrupt) {
+    has_met_corruption_ = true;
+    print_note(session().globals(), "export",
+               fmt::format("warning: {} has found corrupt data, so the export may lack items",
+                           status.name));
+  }
+  return {};
 }
 
 void ExportPages::keep_snapshot(const std::stop_token& stop) {

@@ -12,7 +12,7 @@
 
 namespace starling::cli {
 
-// Prints a warning for each shard whose node cannot reach all members, or has corrupt data.
+// Prints a warning for each shard whose node cannot reach all members.
 void warn_of_missing_data(Shards& shards);
 
 // A node releases its snapshot if nobody asks for a page for 30 s. The reader of an export may take
@@ -30,6 +30,7 @@ class ExportPages {
   [[nodiscard]] Session& session() { return shards_[shard_].session; }
 
  private:
+  Result<void> check_for_corruption();
   void keep_snapshot(const std::stop_token& stop);
 
   Shards& shards_;
@@ -38,6 +39,10 @@ class ExportPages {
   std::size_t shard_ = 0;
   bool has_begun_ = false;
   std::string cursor_;
+  // With these lines, a mirror deletes at its hub what the export lacks. So they come last, and
+  // only if no node had corrupt data.
+  std::vector<std::string> upload_states_;
+  bool has_met_corruption_ = false;
   std::jthread keeper_;
 };
 

@@ -194,7 +194,7 @@ std::expected<OtherRuns, Failure> erase_resume_points(Session& session, const St
     constexpr std::int64_t keys_a_page = 1000;
     auto page = key_page(session, follow_notes_db, {}, cursor, keys_a_page);
     if (!page && page.error().code == ErrorCode::refused) {
-      return OtherRuns{};  // the user may only write some keys, and has followed nothing
+      return OtherRuns{.are_hidden = true};
     }
     if (!page) {
       return failed(page.error());
@@ -207,6 +207,7 @@ std::expected<OtherRuns, Failure> erase_resume_points(Session& session, const St
       const auto value =
           session.client().call<std::optional<std::string>>(note_command(CommandCode::get, key));
       if (!value && value.error().code == ErrorCode::refused) {
+        others.are_hidden = true;
         continue;
       }
       if (!value) {
@@ -267,12 +268,17 @@ std::optional<Failure> prepare_to_replace(const ImportOptions& options,
       return others.error();
     }
     warn_of_absent_members(shard.session);
-    all = {all.places + others->places, all.is_one_running || others->is_one_running};
+    all = {all.places + others->places, all.is_one_running || others->is_one_running,
+           all.are_hidden || others->are_hidden};
   }
   if (all.is_one_running) {
     print_import_note(
         "warning: another import follows a server now. If that server has these keys, too, end "
         "that import and run it again with --fresh");
+  } else if (all.are_hidden) {
+    print_import_note(
+        "warning: this user cannot delete resume points. If these keys were imported with --follow "
+        "before, the next such import needs --fresh, or changes count twice");
   } else if (all.places > 0) {
     print_import_note("the next import of these keys with --follow begins with a full copy");
   }

@@ -80,6 +80,7 @@ struct Streams {
 struct OtherRuns {
   std::size_t places = 0;       // that were forgotten
   bool is_one_running = false;  // it follows such keys of another stream
+  bool are_hidden = false;      // the user may not read all notes
 };
 // Call it before an import replaces keys that came from these streams: the next import that follows
 // some of these keys begins with a full copy. It would otherwise repeat changes that the new values

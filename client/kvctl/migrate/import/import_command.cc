@@ -17,6 +17,7 @@
 
 #include "client/kvctl/base/eviction_check.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
@@ -283,16 +284,20 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
   return import_records(session, std::move(*options), exported_lines(source, globals.db), source);
 }
 
-// Runs an import, which fails if keys are evicted meanwhile. Ctrl-C ends --follow without this
-// check.
-int import_unless_evicted(Session& session, const Invocation& call,
-                          const std::function<int()>& load) {
-  if (call.has("--dry-run") || (call.has("--follow") && !call.has("--until-caught-up"))) {
+// Runs an import unless a node is corrupt. It fails if keys are evicted meanwhile, but Ctrl-C ends
+// --follow without that check.
+int import_with_checks(Session& session, const Invocation& call, const std::function<int()>& load) {
+  if (call.has("--dry-run")) {
     return load();
   }
   EvictionCheck evictions;
-  for (const Shard& shard : all_shards(session).value_or(Shards())) {
-    evictions.watch(shard.session);
+  for (Shard& shard : all_shards(session).value_or(Shards())) {
+    if (const StatusView status = status_of_node(shard.session); status.is_corrupt) {
+      return fail(session.globals(), corrupt_target("import", status.name));
+    }
+    if (!call.has("--follow") || call.has("--until-caught-up")) {
+      evictions.watch(shard.session);
+    }
   }
   const int exit = load();
   if (exit != exit_ok && exit != exit_refused) {
@@ -313,7 +318,7 @@ int run_import(Session& session, const Invocation& call) {
   if (call.args.empty() == !call.has("--from-redis")) {
     return fail(globals, import_usage("import: requires either a file or --from-redis ADDR"));
   }
-  const auto checked = [&](const auto& load) { return import_unless_evicted(session, call, load); };
+  const auto checked = [&](const auto& load) { return import_with_checks(session, call, load); };
   if (call.args.empty()) {
     const auto problem =
         problem_of_call(call, call.has("--follow") ? ImportSource::followed : ImportSource::server);

@@ -11,6 +11,7 @@
 
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/redis/redis_source.h"
@@ -56,7 +57,7 @@ const std::vector<SourceOption>& source_options() {
 }  // namespace
 
 StatusView status_of_node(Session& session) {
-  const auto status = session.client().call<std::string>({.code = CommandCode::status});
+  const auto status = session.client().call<std::string>(overview_command());
   return parse_status(status.value_or("")).value_or(StatusView());
 }
 

@@ -23,7 +23,7 @@ struct ImportOptions {
   std::shared_ptr<Shards> shards;  // that get the keys
 };
 
-// The status of the addressed node; empty if it does not answer, or the user may not see it.
+// The overview of the addressed node; empty if it does not answer, or refuses it.
 [[nodiscard]] StatusView status_of_node(Session& session);
 // True if the server is a member of the session's cluster or shard.
 [[nodiscard]] bool is_member(migration::RedisConnection& redis, Session& session);
