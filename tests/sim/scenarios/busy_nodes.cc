@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "tests/sim/base/redis_command.h"
@@ -190,6 +191,27 @@ void keepttl_in_a_long_script(Stage& stage) {
   run_script_beyond_ttl(stage, "SET session you KEEPTTL", 0);
 }
 
+void exec_beside_busy_script(Stage& stage) {
+  BusyPair pair(stage, 2 * second);
+  const auto has_ended = pair.send(BusyPair::script("SET k v", 1500));
+  stage.run(15 * second);
+  stage.expect(!*has_ended, "sim", "the script has ended: this scenario proves nothing");
+  wire::Request transaction;
+  transaction.commands = {redis_command("GET a"), redis_command("GET b")};
+  const auto is_refused = std::make_shared<bool>();
+  stage.cluster().request(
+      pair.busy, std::move(transaction), [is_refused](const wire::Response& response) {
+        const auto* const error = std::get_if<wire::Error>(&response.results.front());
+        *is_refused = error != nullptr && error->code == wire::ErrorCode::busy &&
+                      error->message.starts_with("EXECABORT");
+      });
+  stage.run(100 * ms);
+  stage.expect(*is_refused, "spec", "an EXEC beside a busy script is not refused as busy");
+  stage.cluster().in_turns->longest_pause_us = ms;
+  stage.run(10 * second);
+  stage.expect(*has_ended, "progress", "the script has not ended");
+}
+
 constexpr std::array of_busy_nodes = {
     Scenario{"progress_beside_readers",
              "writes, entries of peers and scripts run while long reads overlap without end",
@@ -208,6 +230,8 @@ constexpr std::array of_busy_nodes = {
     Scenario{"keepttl_in_a_long_script",
              "a value that a long script writes keeps the TTL of its key",
              keepttl_in_a_long_script},
+    Scenario{"exec_beside_busy_script", "a transaction is refused while a script is busy",
+             exec_beside_busy_script},
 };
 
 }  // namespace

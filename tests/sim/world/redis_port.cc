@@ -47,9 +47,13 @@ Words as_script(const std::vector<wire::Command>& commands) {
 }
 
 // Redis errors differ by text, but the checkers compare their meaning.
-wire::Error error_of(std::string_view text) {
+wire::Error error_of(std::string_view reply) {
+  // A refused EXEC has the meaning of its cause.
+  constexpr std::string_view refused_exec = "EXECABORT Transaction discarded because of: ";
+  const std::string_view text =
+      reply.substr(reply.starts_with(refused_exec) ? refused_exec.size() : 0);
   const auto has = [&](std::string_view part) { return text.find(part) != std::string_view::npos; };
-  // BUSY: a script has taken turns for five seconds (seed 3118).
+  // BUSY: a script has taken turns for five seconds.
   const bool is_later = text.starts_with("NOSCRIPT") || text.starts_with("BUSY ");
   const ErrorCode code = text.starts_with("WRONGTYPE")                  ? ErrorCode::wrong_type
                          : text.starts_with("LOADING")                  ? ErrorCode::not_ready
@@ -59,7 +63,7 @@ wire::Error error_of(std::string_view text) {
                          : has("would overflow")                        ? ErrorCode::overflow
                          : has("not an integer") || has("not a number") ? ErrorCode::not_a_number
                                                                         : ErrorCode::bad_request;
-  return {code, std::string(text)};
+  return {code, std::string(reply)};
 }
 
 // Parses RESP2 replies. Every list becomes a list of strings.
