@@ -135,7 +135,7 @@ Oracle::Answer Judge::wanted(const Ran& ran, const Written* entry, const Version
       std::ranges::for_each(answer.results, through_lua);
     }
     const bool leaves_the_same =
-        entry == nullptr || (answer.kills == kills && answer.deadlines == deadlines);
+        entry == nullptr ? !answer.wrote : answer.kills == kills && answer.deadlines == deadlines;
     return same(ran.response.results, answer.results) && leaves_the_same;
   };
   if (!std::ranges::any_of(ran.times, fits)) {

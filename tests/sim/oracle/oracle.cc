@@ -66,7 +66,9 @@ std::optional<std::string> Oracle::Number::text() const {
     return std::to_string(clamped(*base + sum));
   }
   const auto real = parse_decimal(*winner);
-  return real ? format_real(*real + DoubleDouble{static_cast<double>(sum)}) : *winner;
+  const auto rounded = static_cast<double>(sum);
+  const DoubleDouble exact_sum{rounded, static_cast<double>(sum - static_cast<Int128>(rounded))};
+  return real ? format_real(*real + exact_sum) : *winner;
 }
 
 std::optional<std::int64_t> Oracle::Number::integer() const {
