@@ -32,7 +32,7 @@ std::vector<std::size_t> members(const Cluster& cluster) {
 }
 
 // Describes what this node lacks to reach `goal`; empty if nothing.
-std::string lacking(const Cluster& cluster, std::size_t node, const VersionVector& goal) {
+std::string lacking(Cluster& cluster, std::size_t node, const VersionVector& goal) {
   const std::string& name = cluster.name(node);
   if (!cluster.up(node)) {
     return name + " is not up";
@@ -52,7 +52,8 @@ std::string lacking(const Cluster& cluster, std::size_t node, const VersionVecto
   if (view.applied != goal) {
     return name + " has not applied the same entries as others";
   }
-  if (view.held_bytes != 0) {
+  // If a rollback has destroyed the first entries of a process, its later ones wait for a seal.
+  if (view.held_bytes != 0 && !cluster.judge().history().has_lost_origin(goal)) {
     return name + " still holds entries back";
   }
   for (const std::string& reason : view.degraded_reasons()) {
@@ -63,7 +64,7 @@ std::string lacking(const Cluster& cluster, std::size_t node, const VersionVecto
   return {};
 }
 
-std::string differing(const Cluster& cluster) {
+std::string differing(Cluster& cluster) {
   std::optional<VersionVector> goal;
   for (const std::size_t node : members(cluster)) {
     if (cluster.up(node) && !goal) {

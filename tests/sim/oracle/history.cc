@@ -168,6 +168,13 @@ const Written* History::original(const Written& salvaged) const {
   return nullptr;
 }
 
+bool History::has_lost_origin(const VersionVector& applied) const {
+  return std::ranges::any_of(streams_, [&](const auto& one) {
+    const auto& [origin, stream] = one;
+    return !stream.empty() && !applied.covers({origin, 1});
+  });
+}
+
 const Written* History::lacking(const VersionVector& seen, const VersionVector& there) const {
   std::set<std::pair<std::uint32_t, Hlc>> salvaged;  // identified as in `original`
   for (const auto& [origin, stream] : streams_) {
