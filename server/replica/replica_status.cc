@@ -215,6 +215,14 @@ void write_shard(JsonWriter& json, const ShardView& shard) {
   json.end_object();
 }
 
+void write_identity(JsonWriter& json, const Config& config, std::uint64_t node) {
+  json.key("cluster").value(config.cluster);
+  json.key("name").value(config.name);
+  json.key("node").value(std::to_string(node));
+  json.key("client").value(config.client_address);
+  json.key("redis").value(config.resp_address);
+}
+
 void write_predecessors(JsonWriter& json, const Replicator& replicator) {
   json.key("predecessors").begin_array();
   for (const std::uint64_t node : replicator.membership().predecessors()) {
@@ -598,11 +606,7 @@ std::string Replica::Impl::overview(Now now) const {
   const View view = this->view(now);
   JsonWriter json;
   json.begin_object();
-  json.key("cluster").value(config_.cluster);
-  json.key("name").value(config_.name);
-  json.key("node").value(std::to_string(node_));
-  json.key("client").value(config_.client_address);
-  json.key("redis").value(config_.resp_address);
+  write_identity(json, config_, node_);
   json.key("ready_for_writes").value(view.ready && view.not_ready.empty());
   json.key("corrupt").value(view.has_damaged_data);
   json.key("state_syncs").value(view.state_syncs);
@@ -635,13 +639,9 @@ std::string Replica::Impl::status(Now now, const DigestRound* round) const {
   bool converged = own != nullptr && stalls.empty();
   JsonWriter json;
   json.begin_object();
-  json.key("cluster").value(config_.cluster);
-  json.key("name").value(config_.name);
-  json.key("node").value(std::to_string(node_));
+  write_identity(json, config_, node_);
   json.key("zone").value(config_.zone);
-  json.key("client").value(config_.client_address);
   json.key("peer").value(config_.peer_address);
-  json.key("redis").value(config_.resp_address);
   json.key("has_join")
       .value(std::ranges::count(config_.join, config_.peer_address) < std::ssize(config_.join));
   write_readiness(json, view, round);

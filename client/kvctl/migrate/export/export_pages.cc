@@ -29,6 +29,7 @@ Command page_command(const std::string& cursor, std::int64_t since_ms, std::int6
 }
 
 // A line begins like {"db":0,"key":"name", or has {"b64":"…"} for a key that is no text.
+// `in_base64` is that form of the prefix "starling.mirror:up".
 bool has_upload_state(std::string_view line) {
   constexpr std::string_view field = R"("key":)";
   constexpr std::string_view in_base64 = R"({"b64":"c3RhcmxpbmcubWlycm9yOnVw)";
