@@ -201,6 +201,7 @@ starling_library(starling_replica
     replica/admin/salvage_session.cc
     replica/seal_check.cc
     replica/snapshots/repair_announcement.cc
+    replica/snapshots/self_check.cc
     replica/snapshots/snapshot_pages.cc
     replica/snapshots/snapshot_queue.cc
     replica/state_damage.cc

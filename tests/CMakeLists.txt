@@ -335,7 +335,7 @@ add_test(NAME e2e_operation COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run
   admission_scenarios recovery_scenarios procedure_scenarios setup_procedure_scenarios
   deploy_scenarios monitoring_scenarios page_scenarios backup_scenarios file_backup_scenarios operator_scenarios dev_scenarios
   diagnosis_scenarios runner_scenarios tarball_scenarios systemd_scenarios undo_scenarios schedule_scenarios)
-add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios file_copy_scenarios power_scenarios memory_scenarios
+add_test(NAME e2e_disk COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run disk_scenarios damage_scenarios corrupt_copy_scenarios file_copy_scenarios power_scenarios memory_scenarios
   cold_scenarios command_memory_scenarios preload_scenarios rewrite_scenarios upgrade_scenarios)
 add_test(NAME e2e_dataset COMMAND ${PROJECT_SOURCE_DIR}/tests/e2e/run dataset_scenarios)
 # Clients and tools that were written for Redis.

@@ -78,7 +78,7 @@ starling_library(starling_cli
     backup/snapshot_copy.cc
     backup/verification.cc
     base/document_parts.cc
-    base/eviction_check.cc
+    base/load_check.cc
     base/input.cc
     base/json.cc
     base/key_press.cc

@@ -30,7 +30,8 @@ Converted not_converted(std::string message, bool is_damage = false) {
   return std::unexpected(ConversionError{std::move(message), is_damage});
 }
 
-// Makes the pages that the node would have made for a backup of records.
+// Makes the pages that the node would have made for a backup of records. Missing items are reported
+// after the last block, so that the rest can be restored.
 Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
                        const replica::BackupContext& context) {
   constexpr std::size_t page_bytes = 1 << 20;
@@ -40,6 +41,7 @@ Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
   page.clocks = context.clocks;
   std::uint64_t seen = 0;
   std::optional<std::uint64_t> stored;
+  bool lacks_items = false;
   do {
     replica::SnapshotJobDone done;
     done.snapshot = state;
@@ -54,13 +56,18 @@ Converted write_blocks(const std::shared_ptr<const Snapshot>& state,
     }
     seen += done.keys_seen;
     stored = done.keys_stored;
+    lacks_items = lacks_items || !done.incomplete_object.empty();
   } while (!page.cursor.empty());
   if (stored && seen != *stored) {
     return not_converted(
         fmt::format("the state has {} keys where {} were counted: it is corrupt", seen, *stored),
         /*is_damage=*/true);
   }
-  return conversion_pipe::write_block("") ? Converted() : not_converted(reader_has_gone);
+  if (!conversion_pipe::write_block("")) {
+    return not_converted(reader_has_gone);
+  }
+  return lacks_items ? not_converted("a key has other items than were counted", /*is_damage=*/true)
+                     : Converted();
 }
 
 Converted convert_in(const fs::path& folder, const replica::BackupContext& context) {

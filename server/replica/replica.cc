@@ -210,6 +210,7 @@ void Replica::Impl::release_state(Now now) {
   group_->memtable().scan_cursors().clear();
   snapshot_sender_.end_all();
   filter_walk_.begin_anew();
+  self_check_.cancel();
   digests_.release_snapshot();
   snapshot_queue_.release_snapshots(now);
 }

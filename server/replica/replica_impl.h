@@ -34,6 +34,7 @@
 #include "server/replica/snapshots/last_backup.h"
 #include "server/replica/snapshots/last_verify.h"
 #include "server/replica/snapshots/preload.h"
+#include "server/replica/snapshots/self_check.h"
 #include "server/replica/snapshots/snapshot_pages.h"
 #include "server/replica/snapshots/snapshot_queue.h"
 #include "server/replica/snapshots/snapshot_sender.h"
@@ -235,6 +236,7 @@ class Replica::Impl {
   FilterWalk filter_walk_;
   Preload preload_;
   LastVerify last_verify_{store_};
+  SelfCheck self_check_{store_, snapshot_queue_};
   DigestRounds digests_;
   SnapshotSender snapshot_sender_;
   StateDamage damage_;

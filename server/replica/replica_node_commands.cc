@@ -13,6 +13,7 @@
 #include "server/replica/write_barrier.h"
 #include "wire/overview.h"
 #include "wire/restore.h"
+#include "wire/self_check.h"
 
 namespace starling::replica {
 namespace {
@@ -205,6 +206,8 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
              command.args[0] == LastVerify::argument) {
     last_verify_.note(now);
     pending_.reply(request, wire::Result(wire::Ok{}));
+  } else if (wire::is_self_check(command)) {
+    pending_.reply(request, self_check_.answer(/*repeats=*/command.number == 1));
   } else if (code == CommandCode::strong) {
     strong_.administer(request, now);
   } else if (code == CommandCode::backup && command.key == FileBackups::key) {

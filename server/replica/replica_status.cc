@@ -609,7 +609,7 @@ std::string Replica::Impl::overview(Now now) const {
   write_identity(json, config_, node_);
   json.key("ready_for_writes").value(view.ready && view.not_ready.empty());
   json.key("corrupt").value(view.has_damaged_data);
-  json.key("state_syncs").value(view.state_syncs);
+  json.key("corruptions").value(store_.known_damage().findings());
   if (view.shard) {
     json.key("shard").begin_object();
     json.key("name").value(view.shard->claim.name);

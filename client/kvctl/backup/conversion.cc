@@ -11,6 +11,8 @@
 
 namespace starling::backup {
 
+constexpr int kvd_exit_corrupt = 3;
+
 FileResult<Backup> with_records(Backup backup, const std::string& kvd) {
   if (backup.index().content() == Content::records) {
     return backup;
@@ -114,6 +116,8 @@ FileResult<Index> Conversion::receive(BackupWriter& writer) {
   for (std::uint64_t keys = 0;;) {
     const auto bytes = receive_block();
     if (bytes && bytes->empty()) {
+      (void)kvd_->exit_message();
+      index.is_of_corrupt_node |= kvd_->exit_code() == kvd_exit_corrupt;
       return std::move(index);
     }
     const auto block = bytes ? decode_block(*bytes) : std::nullopt;
@@ -132,8 +136,7 @@ FileProblem Conversion::failure_of_kvd() {
   FileProblem problem{
       .what = fmt::format("cannot read the files in {}: {}", path, kvd_->exit_message()),
       .where = path};
-  constexpr int exit_damaged = 3;
-  problem.may_be_valid = kvd_->exit_code() != exit_damaged;
+  problem.may_be_valid = kvd_->exit_code() != kvd_exit_corrupt;
   if (!problem.may_be_valid) {
     problem.cause = "the state of the node was corrupt when the backup was made";
     problem.advice = "use an older backup, or one of another node";

@@ -64,7 +64,7 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
     facts.slots = view.shard->slots.text();
   }
   facts.is_corrupt = view.is_corrupt;
-  facts.state_syncs = view.state_syncs;
+  facts.corruptions = view.corruptions;
   facts.shard = view.shard ? view.shard->name : "";
   return facts;
 }

@@ -68,7 +68,7 @@ struct NodeFacts {
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
   bool is_corrupt = false;       // the node has found corrupt data, or awaits a repair
-  std::int64_t state_syncs = 0;  // each repair adds one
+  std::int64_t corruptions = 0;  // since its start, including repaired ones
   std::string predecessors{};    // as in Index
   std::string slots{};           // likewise
   std::string shard{};           // its name

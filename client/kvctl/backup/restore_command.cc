@@ -24,8 +24,7 @@
 #include "client/kvctl/backup/restore_report.h"
 #include "client/kvctl/backup/restore_source.h"
 #include "client/kvctl/backup/snapshot_copy.h"
-#include "client/kvctl/base/eviction_check.h"
-#include "client/kvctl/base/node_answers.h"
+#include "client/kvctl/base/load_check.h"
 #include "client/kvctl/base/shards.h"
 #include "common/try.h"
 #include "wire/restore.h"
@@ -121,9 +120,6 @@ class RestoreRun {
     const auto facts = ask_facts(loader_.node());
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
-    }
-    if (facts->is_corrupt) {
-      return cli::corrupt_target("restore", facts->name);
     }
     if (!facts->unreachable_members.empty()) {
       note(
@@ -431,10 +427,11 @@ Result<ShardDifference> find_difference(cli::Shards& shards, const std::list<Res
 }
 
 // The users of the first shard come back only when all shards have their keys, so a run that has
-// failed can be repeated with the same login. `evicted` is set if keys were evicted meanwhile.
+// failed can be repeated with the same login. `late` is set if keys were evicted meanwhile, or a
+// node has found corruption.
 std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invocation& call,
                                            const RestoreSources& sources, RestoreReport& report,
-                                           std::optional<cli::Failure>& evicted) {
+                                           std::optional<cli::Failure>& late) {
   std::list<RestoreRun> runs;
   for (cli::Shard& shard : shards) {
     std::vector<const RestoreSource*> overlapping;
@@ -468,12 +465,10 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
     return found;
   };
   std::optional<cli::Failure> failure;
-  cli::EvictionCheck evictions;
+  cli::LoadCheck check("restore");
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.check_cluster(any_has_keys, find_change);
-    if (!failure && !call.has("--dry-run")) {
-      evictions.watch(run.session());
-    }
+    failure = failure ? failure : check.watch(run.session());
   }
   // All shards come before the first key, so that they have the same history after an interruption.
   for (RestoreRun& run : runs) {
@@ -482,8 +477,10 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.restore_keys();
   }
-  if (!failure) {  // before the restored users can take away the permission to ask
-    evicted = evictions.failure("restore", "restore again with --replace");
+  // Before the restored users can take away the permission to ask.
+  if (!failure && !call.has("--dry-run")) {
+    constexpr std::string_view retry = "restore again with --replace";
+    late = check.corruption(retry).or_else([&] { return check.eviction(retry); });
   }
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.restore_cluster_data();
@@ -525,13 +522,13 @@ int run_restore(cli::Session& session, const cli::Invocation& call) {
   }
   auto shards = RecordLoader::find_shards(session);
   RestoreReport report(globals, call.has("--dry-run"), call.has("--replace"));
-  std::optional<cli::Failure> evicted;
+  std::optional<cli::Failure> late;
   if (const auto failure =
-          shards ? restore_shards(*shards, call, *sources, report, evicted) : shards.error()) {
+          shards ? restore_shards(*shards, call, *sources, report, late) : shards.error()) {
     return fail(globals, *failure);
   }
   const int exit = report.finish(sources->file);
-  return evicted ? fail(globals, *evicted) : exit;
+  return late ? fail(globals, *late) : exit;
 }
 
 }  // namespace starling::backup

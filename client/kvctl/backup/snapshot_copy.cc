@@ -312,16 +312,8 @@ std::expected<Index, cli::Failure> finish_backup(cli::Session& session, const No
   if (!ends) {
     return std::unexpected(failure_of(ends.error(), "backup", session));
   }
-  if (!before.is_corrupt && facts->is_corrupt) {
+  if (!before.is_corrupt && (facts->is_corrupt || facts->corruptions > before.corruptions)) {
     return std::unexpected(corrupt_node(session, "backup"));
-  }
-  if (!before.is_corrupt && facts->state_syncs != before.state_syncs) {
-    cli::Failure failure = failure_of(
-        Error{ErrorCode::storage, "the node has copied the state of a member during the backup"},
-        "backup", session);
-    failure.cause = "its own state was corrupt, or far behind";
-    failure.advice = "run the backup again; earlier backups are unaffected";
-    return std::unexpected(std::move(failure));
   }
   index.ends = std::move(*ends);
   if (auto finished = writer.finish(index); !finished) {
@@ -335,8 +327,8 @@ cli::Failure corrupt_node(const cli::Session& session, std::string_view command)
       Error{ErrorCode::storage, "this node has found corrupt data, so its state may lack keys"},
       command, session);
   failure.advice =
-      "name another member with -n ADDR; `kvctl backup NAME.backup` saves the state of this "
-      "node in a new file";
+      "name another member with -n ADDR, or wait for the repair; `kvctl backup NAME.backup` saves "
+      "the state of this node in a new file";
   return failure;
 }
 

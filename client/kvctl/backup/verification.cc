@@ -46,6 +46,14 @@ class Verification {
       keys += entry.head.keys;
       progress.show(keys, keys, path);
     }
+    if (index.is_of_corrupt_node) {
+      return std::unexpected(FileProblem{
+          .what = fmt::format("{} may lack keys or items", path),
+          .where = path,
+          .cause = fmt::format("the state of {} was corrupt when the backup was made", index.node),
+          .advice =
+              "use an older backup, or one of another node; `kvctl restore` still reads this one"});
+    }
     return index;
   }
 

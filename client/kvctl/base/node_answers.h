@@ -9,6 +9,7 @@
 
 #include "client/kvctl/base/command.h"
 #include "client/kvctl/base/output.h"
+#include "client/kvctl/base/status_view.h"
 #include "wire/overview.h"
 
 namespace starling::cli {
@@ -24,16 +25,13 @@ inline Command overview_command() {
   return {.code = CommandCode::status, .args = {std::string(wire::overview_argument)}};
 }
 
-// A node cannot replace or keep a value that it has lost, and its repair brings that value back.
-inline Failure corrupt_target(std::string_view command, const std::string& node) {
-  return {.exit = exit_refused,
-          .code = "refused",
-          .what = fmt::format("{}: the node {} has found corrupt data", command, node),
-          .where = {},
-          .cause = "counters and lists that it has lost would be doubled after its repair",
-          .advice =
-              "name another member with -n ADDR, or wait for the repair; replace a sole "
-              "member by a new node"};
+// The view is empty if an older node refuses the user.
+inline Result<StatusView> ask_overview(Client& client, const CallOptions& options = {}) {
+  const auto status = client.call<std::string>(overview_command(), options);
+  if (!status && status.error().code != ErrorCode::refused) {
+    return std::unexpected(status.error());
+  }
+  return parse_status(status.value_or("")).value_or(StatusView());
 }
 
 inline Failure malformed_reply(std::string_view command, std::string why,

@@ -116,6 +116,8 @@ struct SnapshotJobDone {
   // backup: the keys on this page; backup, preload, files: those of the whole state, if known
   std::uint64_t keys_seen = 0;
   std::optional<std::uint64_t> keys_stored;
+  // export, backup: the prefix of a collection that has other items than were counted; or empty
+  std::string incomplete_object;
   std::string about;    // rows: the checkpoint row, on the first page
   std::string rows;     // rows: as in wire::StateRows
   std::string symbols;  // rows: the coded symbols, if they were requested instead

@@ -11,6 +11,7 @@
 #include "server/resp/server.h"
 #include "server/resp/table/command_keys.h"
 #include "wire/overview.h"
+#include "wire/self_check.h"
 
 namespace starling::resp {
 namespace {
@@ -58,6 +59,13 @@ std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Comm
   return refusal_of(user, *find_subcommand(*find_command(words[0]), words[1]), words);
 }
 
+// `CRDT.CHANGES` with any prefix will do.
+std::optional<NativeRefusal> refusal_of_feed(const User& user) {
+  const std::array<std::string_view, 2> words{"crdt.changes", "now"};
+  auto refused = refusal_of(user, *find_command(words[0]), words);
+  return refused && refused->reason == "command" ? refused : std::nullopt;
+}
+
 bool is_anonymous(const User& user) {
   return user.name == "default" && std::ranges::count(user.flags(), "nopass") > 0;
 }
@@ -88,6 +96,12 @@ std::optional<NativeRefusal> refusal_of_database(const User& user, const wire::C
 std::optional<NativeRefusal> native_refusal(const User& user, const wire::Request& request) {
   for (const wire::Command& command : request.commands) {
     if (wire::is_overview(command)) {
+      continue;
+    }
+    if (wire::is_self_check(command)) {
+      if (auto refused = refusal_of_feed(user)) {
+        return refused;
+      }
       continue;
     }
     if (auto refused = refusal_of_users(user, command)) {

@@ -53,6 +53,7 @@ Saved save(TestGroup& group, std::size_t page_bytes = 1u << 20, const std::strin
   do {
     const replica::SnapshotJobDone done = SnapshotJob(params).run(group.store());
     REQUIRE_MESSAGE(!done.error, done.error->message);
+    CHECK(done.incomplete_object.empty());
     for (const std::string& block : done.items) {
       ByteReader in(block);
       saved.hashes.emplace_back(in.take(BackupBlocks::hash_size));

@@ -41,6 +41,7 @@ ExportedPages export_all(TestGroup& group, std::int64_t ms_per_page = 0,
       return all;
     }
     REQUIRE_FALSE(done.error);
+    CHECK(done.incomplete_object.empty());
     std::size_t bytes = 0;
     for (const std::string& line : done.items) {
       bytes += line.size();

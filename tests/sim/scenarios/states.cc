@@ -13,6 +13,7 @@
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/stage.h"
 #include "tests/sim/scenarios/state_transfers.h"
+#include "wire/self_check.h"
 
 namespace starling::sim {
 namespace {
@@ -354,26 +355,60 @@ void damaged_source(Stage& stage) {
   stage.expect(stage.view(n1).state_syncs == 0, "R7.1", "a corrupt state was taken over");
 }
 
+// Requires the key "set" with the element "lost", in a row of its own.
+void restart_without_row(Stage& stage, NodeIndex node) {
+  stage.kill(node);
+  stage.expect(stage.cluster().disk(node).lose_row(
+                   encode_cell_key(0, {{0, "set"}, {CellKind::set_element, "lost"}})),
+               "sim", "no row is lost: this scenario proves nothing");
+  stage.start(node);
+}
+
 // The disk of n0 loses a row without a trace, and n1 needs the state of n0.
 void lost_row_at_source(Stage& stage) {
   stage.cluster().leave_data_unjudged();
   const NodeIndex n0 = stage.node(forgetful);
   const NodeIndex n1 = stage.node();
-  FaultyStore& disk = stage.cluster().disk(n0);
-  disk.limit_key_rows(0);  // so that each cell has a row of its own
+  stage.cluster().disk(n0).limit_key_rows(0);  // so that each cell has a row of its own
   stage.redis(n0, "SADD set kept lost");
   stage.settle();
   stage.isolate(n1);
   stage.set(n0, "later", "v");
   cut_log(stage, n0);
-  stage.kill(n0);
-  stage.expect(disk.lose_row(encode_cell_key(0, {{0, "set"}, {CellKind::set_element, "lost"}})),
-               "sim", "no row is lost: this scenario proves nothing");
-  stage.start(n0);
+  restart_without_row(stage, n0);
   stage.heal();
   stage.run(30 * second);
   stage.expect_redis(n1, "SCARD set", std::int64_t{2});
   expect_unready(stage, n0);
+}
+
+// A sole member that has lost a row, and does not know it yet.
+NodeIndex node_without_row(Stage& stage) {
+  stage.cluster().leave_data_unjudged();
+  const NodeIndex node = stage.node();
+  stage.cluster().disk(node).limit_key_rows(0);
+  stage.redis(node, "SADD set kept lost");
+  stage.checkpoint(node);
+  restart_without_row(stage, node);
+  stage.run(5 * second);
+  stage.expect(!stage.view(node).has_damaged_data, "sim", "the start has found the loss");
+  return node;
+}
+
+void lost_row_in_backup(Stage& stage) {
+  const NodeIndex node = node_without_row(stage);
+  (void)stage.ask(node, {backup, 0, "", {""}, 1 << 20});
+  stage.expect(stage.view(node).has_damaged_data, "R7.1", "a backup has missed a lost row");
+}
+
+void lost_row_at_edge(Stage& stage) {
+  const NodeIndex node = node_without_row(stage);
+  const wire::Command check{verify, 0, "", {std::string(wire::self_check_argument)}};
+  stage.expect(stage.ask(node, check) == wire::Result(std::int64_t{0}), "R7.1",
+               "a check has passed before it has read the state");
+  stage.run(second);
+  stage.expect(std::holds_alternative<wire::Error>(stage.ask(node, check)), "R7.1",
+               "a check has missed a lost row");
 }
 
 // If checkpoints fail, data can leave neither memory nor the log. /readyz must report it.
@@ -477,6 +512,10 @@ constexpr std::array of_states = {
              damaged_source},
     Scenario{"lost_row_at_source", "a row that one disk has lost is deleted at no other node",
              lost_row_at_source},
+    Scenario{"lost_row_in_backup", "a backup finds a collection that has lost a row",
+             lost_row_in_backup},
+    Scenario{"lost_row_at_edge", "the check for a mirror finds a collection that has lost a row",
+             lost_row_at_edge},
 };
 
 }  // namespace

@@ -174,13 +174,8 @@ Result<std::string> MirrorStart::other_upload() {
 
 // A merge would take the values of a backup for new ones.
 Result<std::string> MirrorStart::restore_without_state() {
-  const auto status = edge_.client().call<std::string>(overview_command());
-  if (!status && status.error().code != ErrorCode::refused) {
-    return std::unexpected(status.error());
-  }
-  const bool is_restored =
-      !parse_status(status.value_or("")).value_or(StatusView()).predecessors.empty();
-  const bool has_old_keys = TRY(is_restored ? has_keys(edge_) : false);
+  const StatusView status = TRY(ask_overview(edge_.client()));
+  const bool has_old_keys = TRY(!status.predecessors.empty() ? has_keys(edge_) : false);
   return has_old_keys ? "the edge was restored without the cursors of the mirror" : "";
 }
 

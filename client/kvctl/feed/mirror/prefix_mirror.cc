@@ -76,6 +76,7 @@ class PrefixMirror {
 
 Result<void> PrefixMirror::follow(const std::stop_token& stop) {
   TRY(begin());
+  TRY(plan_.is_up && is_scanning() ? guard_.await_self_check(/*repeats=*/true) : Result<void>());
   do {
     TRY(round());
   } while (!(plan_.is_once || stop.stop_requested()) || !owner_.is_caught_up() ||

@@ -91,11 +91,7 @@ Result<std::vector<std::string>> ExportPages::next(std::int64_t since_ms) {
 
 // After the last page of a shard, because the node may find the corruption during the export.
 Result<void> ExportPages::check_for_corruption() {
-  const auto overview = ask(session(), overview_command(), options_);
-  if (!overview && overview.error().code != ErrorCode::refused) {
-    return std::unexpected(overview.error());
-  }
-  const StatusView status = parse_status(overview.value_or("")).value_or(StatusView());
+  const StatusView status = TRY(ask_overview(session().client(), options_));
   if (status.is_corrupt) {
     has_met_corruption_ = true;
     print_note(session().globals(), "export",

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/load_check.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/migrate/load/import_messages.h"
 #include "client/kvctl/redis/redis_source.h"
@@ -263,6 +264,12 @@ Applied FollowedServer::load_copy(bool is_late) {
   own.ids.push_back(replica_->stream());
   TRY(erase_resume_points(context_.session, own, context_.options.selection));
   warn_of_absent_members(context_.session);
+  LoadCheck check("import");
+  for (const Shard& shard : *context_.options.shards) {
+    if (auto refusal = check.watch(shard.session)) {
+      return std::unexpected(std::move(*refusal));
+    }
+  }
   KeyLoader::Options options = context_.options.loader;
   options.is_stopped = context_.is_stopped;
   ClusterLoader loader(*context_.options.shards, options);
@@ -278,6 +285,9 @@ Applied FollowedServer::load_copy(bool is_late) {
   }
   if (!loaded) {
     return std::unexpected(context_.is_stopped() ? stopped() : unreachable(loaded.error()));
+  }
+  if (auto failure = check.corruption("run the same command again: it begins the copy again")) {
+    return std::unexpected(std::move(*failure));
   }
   db_ = loaded->stream_db;
   applier_.libraries().load(loaded->libraries);

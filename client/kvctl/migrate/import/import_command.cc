@@ -15,8 +15,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "client/kvctl/base/eviction_check.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/load_check.h"
 #include "client/kvctl/base/node_answers.h"
 #include "client/kvctl/base/output.h"
 #include "client/kvctl/base/shards.h"
@@ -284,30 +284,28 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
   return import_records(session, std::move(*options), exported_lines(source, globals.db), source);
 }
 
-// Runs an import unless a node is corrupt. It fails if keys are evicted meanwhile, but Ctrl-C ends
-// --follow without that check.
+// Runs an import unless a node is corrupt. It fails if a node finds corruption or evicts keys
+// meanwhile. Ctrl-C ends --follow without these checks; it checks each full copy for corruption.
 int import_with_checks(Session& session, const Invocation& call, const std::function<int()>& load) {
   if (call.has("--dry-run")) {
     return load();
   }
-  EvictionCheck evictions;
+  LoadCheck check("import");
   for (Shard& shard : all_shards(session).value_or(Shards())) {
-    if (const StatusView status = status_of_node(shard.session); status.is_corrupt) {
-      return fail(session.globals(), corrupt_target("import", status.name));
-    }
-    if (!call.has("--follow") || call.has("--until-caught-up")) {
-      evictions.watch(shard.session);
+    if (const auto refusal = check.watch(shard.session)) {
+      return fail(session.globals(), *refusal);
     }
   }
   const int exit = load();
-  if (exit != exit_ok && exit != exit_refused) {
+  const bool is_endless = call.has("--follow") && !call.has("--until-caught-up");
+  if (is_endless || (exit != exit_ok && exit != exit_refused)) {
     return exit;
   }
   const bool resumes = call.has("--journal") || call.has("--session");
-  const auto failure =
-      evictions.failure("import", call.has("--follow") ? "import again with --fresh"
-                                  : resumes ? "import again with a new --journal or --session"
-                                            : "import again");
+  const std::string_view retry = call.has("--follow") ? "import again with --fresh"
+                                 : resumes ? "import again with a new --journal or --session"
+                                           : "import again";
+  const auto failure = check.corruption(retry).or_else([&] { return check.eviction(retry); });
   return failure ? fail(session.globals(), *failure) : exit;
 }
 

@@ -57,8 +57,7 @@ const std::vector<SourceOption>& source_options() {
 }  // namespace
 
 StatusView status_of_node(Session& session) {
-  const auto status = session.client().call<std::string>(overview_command());
-  return parse_status(status.value_or("")).value_or(StatusView());
+  return ask_overview(session.client()).value_or(StatusView());
 }
 
 // The run id of a node begins with its id, and the status has the ids of all members.

@@ -72,6 +72,7 @@ std::string BackupPage::cursor_at(const Inside& inside) {
   put_u8(cursor, inside_mark);
   put_varint(cursor, inside.before);
   put_bytes(cursor, inside.mark);
+  put_varint(cursor, inside.items);
   return cursor + encode_cell_key(only_group, inside.next);
 }
 
@@ -83,6 +84,7 @@ std::optional<BackupPage::Inside> BackupPage::inside_at(std::string_view cursor)
   }
   inside.before = in.varint();
   inside.mark = in.bytes();
+  inside.items = in.varint();
   auto next = decode_cell_key(in.rest());
   if (!in.ok() || !next) {
     return std::nullopt;
@@ -226,6 +228,9 @@ std::optional<BackupPage::Inside> BackupPage::write_object(const SnapshotRow& fi
       write_groups_of_large(object, whole);
     }
   } else {
+    if (!first.is_in_key_row) {
+      reader_.compare_items(object, type, whole.item_count(type));
+    }
     std::string mark;
     std::string& records = blocks_.records(key_hash);
     (void)whole.write(object, type, params_.now_ms, 0, mark, records);
@@ -251,12 +256,14 @@ std::optional<BackupPage::Inside> BackupPage::write_elements(Inside at, ObjectTy
     }
     at.before += part.write(object, type, params_.now_ms, at.before, at.mark,
                             blocks_.records(hash_key(object)));
+    at.items += part.item_count(type);
     blocks_.part_ended();
     if (next && blocks_.at_end(params_.limit)) {
       at.next.cell = std::move(*next);
       return at;
     }
   }
+  reader_.compare_items(object, type, at.items);
   return std::nullopt;
 }
 

@@ -91,6 +91,7 @@ class BackupPage {
     CellKey next;
     std::uint64_t before = 0;  // elements in earlier records
     std::string mark;          // of the element of a list before it
+    std::uint64_t items = 0;   // before it, as Counts has them
   };
   [[nodiscard]] std::string write_blocks();
   [[nodiscard]] static std::string cursor_at(const Inside& inside);

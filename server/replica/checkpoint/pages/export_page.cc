@@ -1,10 +1,14 @@
 #include "server/replica/checkpoint/pages/export_page.h"
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "crdt/internal_db.h"
+#include "crdt/varint.h"
 #include "server/replica/base/row_keys.h"
 #include "server/replica/checkpoint/pages/object_lines.h"
 #include "server/replica/memtable/cells/counts.h"
@@ -12,6 +16,31 @@
 
 namespace starling::replica {
 namespace {
+
+// The next element of a large collection. The name of an entry of a stream is followed by the first
+// free ID.
+struct ExportPlace {
+  static constexpr std::uint8_t mark = 1;  // a stored key begins with 0
+
+  CellKey next;
+  std::uint64_t items = 0;  // before it, as Counts has them
+
+  [[nodiscard]] std::string cursor() const {
+    std::string bytes;
+    put_u8(bytes, mark);
+    put_varint(bytes, items);
+    return bytes + encode_cell_key(only_group, next);
+  }
+
+  // nullopt for a cursor between two objects.
+  [[nodiscard]] static std::optional<ExportPlace> at(std::string_view cursor) {
+    ByteReader in(cursor);
+    const bool is_marked = in.u8() == mark;
+    const std::uint64_t items = in.varint();
+    auto next = is_marked && in.ok() ? decode_cell_key(in.rest()) : std::nullopt;
+    return next ? std::optional(ExportPlace{std::move(*next), items}) : std::nullopt;
+  }
+};
 
 class ExportPage {
  public:
@@ -21,15 +50,16 @@ class ExportPage {
   }
 
   std::string write() {
-    std::optional<CellKey> inside = decode_cell_key(params_.cursor);
-    reader_.open(inside ? encode_object_prefix(only_group, inside->object) : params_.cursor);
+    const auto inside = ExportPlace::at(params_.cursor);
+    reader_.open(inside ? encode_object_prefix(only_group, inside->next.object) : params_.cursor);
     std::optional<SnapshotRow> row = reader_.next();
     while (row && !done_.error) {
       const ObjectKey object = row->key.object;
       if (is_full()) {
         return encode_object_prefix(only_group, object);
       }
-      const bool continues = inside && inside->object == object;
+      const bool continues = inside && inside->next.object == object;
+      const bool is_key_row = row->is_in_key_row;
       ObjectLines lines{VisibleType(params_.now_ms, params_.clocks.get())};
       const bool large = gather(object, continues ? 0 : bytes_per_line, row, lines);
       // An object that began on an earlier page is written to its end, even if it has expired
@@ -41,14 +71,17 @@ class ExportPage {
       }
       const auto elements = large ? kind_of_elements(type) : std::nullopt;
       if (!elements) {
+        if (!is_key_row) {
+          reader_.compare_items(object, type, lines.item_count(type));
+        }
         lines.write(object, type, params_.now_ms, done_.items);
         lines.finish(object, type, params_.now_ms, done_.items);
         continue;
       }
       const auto next = write_elements(
-          object, continues ? inside->cell : CellName::first_at(*elements), lines, type);
+          continues ? *inside : ExportPlace{{object, CellName::first_at(*elements)}}, lines, type);
       if (next) {
-        return encode_cell_key(only_group, {object, *next});
+        return next->cursor();
       }
     }
     return {};
@@ -79,10 +112,12 @@ class ExportPage {
     return large;
   }
 
-  // Returns the first element that did not fit on the page; nullopt if all did. The name of an
-  // entry of a stream is followed by the first free ID, here and in `from`.
-  std::optional<CellName> write_elements(const ObjectKey& object, const CellName& from,
-                                         const ObjectLines& whole, ObjectType type) {
+  // Returns the first element that did not fit on the page; nullopt if all did.
+  std::optional<ExportPlace> write_elements(const ExportPlace& place, const ObjectLines& whole,
+                                            ObjectType type) {
+    const ObjectKey& object = place.next.object;
+    const CellName& from = place.next.cell;
+    std::uint64_t items = place.items;
     const std::size_t id_bytes = stream_subkey({}).size();
     const bool has_free_id = type == ObjectType::stream && from.subkey().size() == 2 * id_bytes;
     ElementReader elements(
@@ -99,14 +134,18 @@ class ExportPage {
         next = elements.next();
       }
       part.write(object, type, params_.now_ms, done_.items);
+      items += part.item_count(type);
     }
     if (!next) {
       part.finish(object, type, params_.now_ms, done_.items);
-    } else if (type == ObjectType::stream) {
+      reader_.compare_items(object, type, items);
+      return std::nullopt;
+    }
+    if (type == ObjectType::stream) {
       next =
           CellName(next->kind(), std::string(next->subkey()) + stream_subkey(part.next_free_id()));
     }
-    return next;
+    return ExportPlace{{object, std::move(*next)}, items};
   }
 
   bool is_full() {

@@ -4,7 +4,6 @@
 #include "crdt/types/bitmap.h"
 #include "crdt/types/hyperloglog.h"
 #include "server/replica/base/deadline_clocks.h"
-#include "server/replica/memtable/cells/counts.h"
 
 namespace starling::replica {
 
@@ -17,6 +16,7 @@ void ObjectRows::add(const CellKey& key, const CellValue& value) {
     masked_->emplace(masked_kind(key.cell.kind()), key.cell.subkey());
   }
   (void)look_at(key, value);
+  cells_.add(key.cell.kind(), is_present(value) ? 1 : 0, /*beside_twin=*/false);
   if ((is_value(key.cell.kind()) || is_json(key.cell.kind())) && is_present(value) &&
       !masked_->contains(key.cell)) {
     rows_[object_type(key.cell.kind())].push_back({key.cell, value});
@@ -28,6 +28,12 @@ MemTable::Walk ObjectRows::look_at(const CellKey& key, const CellValue& value) {
     last_id_ = stream_state(std::get<DottedCell>(value)).last;
   }
   return shown_.see(key.cell, value);
+}
+
+std::uint64_t ObjectRows::item_count(ObjectType type) const {
+  const bool has_totals = (type == ObjectType::hash && cells_.field_totals > 0) ||
+                          (type == ObjectType::sorted_set && cells_.member_totals > 0);
+  return has_totals ? counted(rows_.at(type)).size() : static_cast<std::uint64_t>(cells_.of(type));
 }
 
 std::map<std::string_view, ObjectRows::Counted> ObjectRows::counted(const Rows& rows) {

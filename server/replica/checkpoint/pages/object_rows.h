@@ -13,6 +13,7 @@
 #include "crdt/cell.h"
 #include "crdt/cell_key.h"
 #include "crdt/types/stream.h"
+#include "server/replica/memtable/cells/counts.h"
 #include "server/replica/memtable/visibility.h"
 
 namespace starling::replica {
@@ -37,6 +38,8 @@ class ObjectRows {
   // Uses a row only to find the visible type and the last ID of a stream.
   MemTable::Walk look_at(const CellKey& key, const CellValue& value);
   [[nodiscard]] const VisibleType& shown() const { return shown_; }
+  // The items of this type among the added rows, as Counts has them.
+  [[nodiscard]] std::uint64_t item_count(ObjectType type) const;
 
  protected:
   struct Row {
@@ -67,6 +70,9 @@ class ObjectRows {
   std::shared_ptr<FieldDeadlineCells> field_deadlines_;
   std::shared_ptr<std::set<CellName>> masked_;  // by tombstones; these cells get no row
   StreamId last_id_;  // as the state of a stream has it; an entry may have a greater one
+
+ private:
+  Counts cells_;  // an item with a register and totals counts twice
 };
 
 }  // namespace starling::replica

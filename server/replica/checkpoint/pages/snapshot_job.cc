@@ -202,6 +202,9 @@ SnapshotJobDone SnapshotJob::run(const Store& store) const {
   if (done.error && done.error->code == StoreError::Code::corruption) {
     store.known_damage().note({}, done.error->message);
   }
+  if (!done.incomplete_object.empty() && !mutant("backup_counts_no_items")) {
+    store.known_damage().note(done.incomplete_object, StateCheck::missing_items);
+  }
   return done;
 }
 

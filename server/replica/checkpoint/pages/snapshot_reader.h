@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +16,7 @@
 #include "server/replica/checkpoint/checkpoint.h"
 #include "server/replica/checkpoint/jobs.h"
 #include "server/replica/memtable/cells/counts.h"
+#include "server/replica/memtable/stored/stored_object.h"
 #include "storage/store.h"
 
 namespace starling::replica {
@@ -25,6 +27,7 @@ struct SnapshotRow {
   CellKey key;
   CellValue value;
   std::size_t stored_bytes = 0;
+  bool is_in_key_row = false;  // so no cell of its object can be lost alone
 };
 
 // Reads cells in the order of their keys. An error ends the reading and is stored in `done`.
@@ -90,6 +93,7 @@ class SnapshotReader {
     }
     auto row = decode(rows_->key(), rows_->value());
     if (row) {
+      row->is_in_key_row = !rows_->key_row().empty();
       rows_->next();
     }
     return row;
@@ -111,6 +115,26 @@ class SnapshotReader {
     }
     return SnapshotRow{std::string(stored_key), *key, std::move(*value),
                        stored_key.size() + stored.size()};
+  }
+
+  // Call this after a walk over all items of a collection. If their number is not the stored one,
+  // `done` names the object, and the walk goes on: its other items are still worth saving.
+  void compare_items(const ObjectKey& object, ObjectType type, std::uint64_t items) {
+    if (done_.error || !kind_of_elements(type)) {
+      return;
+    }
+    const std::string prefix = encode_object_prefix(only_group, object);
+    const auto counts = stored_counts(snapshot_, prefix);
+    if (!counts) {
+      fail(counts.error());
+    } else if (!*counts || std::cmp_not_equal((*counts)->of(type), items)) {
+      const auto version = snapshot_.get(derived_version_key());
+      if (!version) {
+        fail(version.error());
+      } else if (*version == derived_version) {
+        done_.incomplete_object = prefix;
+      }
+    }
   }
 
   bool fail(StoreError error) {

@@ -219,7 +219,7 @@ void StateCheck::check_counts(const Object& object) {
   if (!counted) {
     report_failed_read(object.prefix, counted.error());
   } else if (counted_ && *counted != object.counts) {
-    report_problem(object.prefix, "it has other items than were counted: rows are missing");
+    report_problem(object.prefix, std::string(missing_items));
   }
 }
 

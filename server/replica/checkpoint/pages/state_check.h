@@ -35,6 +35,9 @@ class StateCheck {
     // With `objects`: only those with these key hashes, 8 bytes each. Empty: all of the bucket.
     std::string_view key_hashes{};
   };
+  static constexpr std::string_view missing_items =
+      "it has other items than were counted: rows are missing";
+
   // True if the bytes are ascending key hashes of this bucket.
   [[nodiscard]] static bool are_key_hashes_of(std::uint16_t bucket, std::string_view bytes);
 

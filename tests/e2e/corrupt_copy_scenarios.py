@@ -1,0 +1,256 @@
+"""Backups, exports, mirrors, restores and imports at a node that has lost a row. The loss must reach no good copy."""
+
+import json
+import random
+import shutil
+import signal
+import subprocess
+
+from damage_scenarios import restart_without_row
+from follow_scenarios import client, source
+from harness import BIN, check, check_contains, check_equal, eventually, run_kvctl
+from power_cuts import Resp
+from relay import arrivals, relay
+
+
+def login_for_backups(lab, node):
+    """Returns the options of a user who has only the permissions of a backup."""
+    node.ok("redis", "ACL", "SETUSER", "backup", "on", ">secret", "%R~*", "+dump", "+acl|list")
+    (lab.path / "password").write_text("secret\n")
+    return "--user", "backup", "--password-file", str(lab.path / "password")
+
+
+def scenario_lost_key_spares_copies(lab):
+    """a node that has lost a key deletes it neither at its hub, nor at a reader of the feed, nor in its backups"""
+    edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
+    backup = (*login_for_backups(lab, edge), "backup")
+    backups = [(*backup, str(lab.path / "backups"), "--files", "--keep", "1"), (*backup, str(lab.path / "nightly.backup"))]
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    watch = ("watch", "--prefix", "p:", "--once", "--cursor-file", str(lab.path / "cursor"))
+    edge.ok("redis", "MSET", "p:victim", "precious", "p:other", "1")
+    for command in *backups, mirror, watch:
+        edge.ok(*command)
+    good = {path: path.read_bytes() for path in lab.path.rglob("*.backup")}
+    check_equal(len(good), 2, "the backups")
+    edge.ok("set", "p:victim", "newer")  # the log names this key to the readers
+    edge.digest()
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+
+    edge.ok("redis", "CRDT.CHANGES", "NOW")  # an MQTT bridge needs it for its start
+    for command in *backups, mirror, watch, ("watch", "--once"):
+        refused = edge.kvctl(*command)
+        check(refused.returncode != 0, f"{command} fails")
+        check_contains(refused.stderr, "corrupt", f"the error of {command}")
+    check({path: path.read_bytes() for path in lab.path.rglob("*.backup")} == good, "the backups are unchanged")
+    check_equal(hub.ok("get", "p:victim"), "precious", "the key at the hub")
+
+
+def scenario_restored_corrupt_edge_spares_hub(lab):
+    """an edge that is restored from a backup of its corrupt state deletes no item at its hub"""
+    edge, hub = lab.node("edge"), lab.node("hub")
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
+    edge.ok(*mirror)
+    login = login_for_backups(lab, edge)
+    edge.digest()
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+    for name, options in ("records", []), ("files", ["--files"]):
+        file = str(lab.path / f"{name}.backup")
+        edge.ok(*login, "backup", file, *options)
+        new = lab.node(name)
+        check_contains(new.kvctl("restore", file).stderr, "edge had corrupt data", "the warning of the restore")
+        check_equal(new.ok("redis", "SCARD", "p:set"), "3000", "the restored set")
+        for command in mirror, (*mirror, "--adopt"):
+            check_contains(new.kvctl(*command).stderr, "restored without the cursors", f"the refusal of {command}")
+        check_equal(hub.ok("redis", "SCARD", "p:set"), "3001", "the set at the hub")
+
+
+def scenario_export_of_corrupt_edge_spares_hub(lab):
+    """the export of a corrupt edge warns and lacks the cursors of its uploads, so its import deletes no item at the hub"""
+    edge, hub, new = lab.node("edge"), lab.node("hub"), lab.node("new")
+    mirror = ("mirror", "--hub", hub.doors["client"], "--up", "p:", "--once")
+    edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
+    edge.ok(*mirror)
+    with Resp(edge) as client:
+        client.ask_all([(b"SET", b"starling.mirror:up:\xff", b"of a prefix that is no text")])
+    file = lab.path / "export.ndjson"
+    export = (*login_for_backups(lab, edge), "export", str(file))
+    edge.ok(*export)
+    check_equal(len(file.read_text().splitlines()), 3, "the lines of an intact edge")
+    restart_without_row(edge, b"victim")
+    check_equal(edge.kvctl("verify").returncode, 6, "verify")
+
+    check_contains(edge.kvctl(*export).stderr, "edge has found corrupt data", "the warning")
+    check_equal([json.loads(line)["key"] for line in file.read_text().splitlines()], ["p:set"], "the exported keys")
+    new.ok("import", str(file))
+    new.ok(*mirror, "--adopt")
+    check_equal([node.ok("redis", "SCARD", "p:set") for node in (hub, new)], ["3001"] * 2, "the set at both sides")
+
+
+def scenario_corruption_during_backup(lab):
+    """a backup during which the node finds corruption fails and displaces no other"""
+    node = lab.node("sole")
+    node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    with Resp(node) as client:
+        client.ask_all([(b"SET", b"key %d" % i, random.randbytes(4000)) for i in range(1500)])
+    node.ok("backup", str(lab.path / "backups"))
+    (good,) = (lab.path / "backups").iterdir()
+    restart_without_row(node, b"victim")
+    command = [BIN / "kvctl", "-n", node.doors["client"], "backup", lab.path / "backups", "--keep", "1", "--rate", "1", "--full"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backup:
+        eventually(lambda: len(list((lab.path / "backups").iterdir())) > 1, "the backup has begun")
+        backup.send_signal(signal.SIGSTOP)
+        verified = node.kvctl("verify")
+        backup.send_signal(signal.SIGCONT)
+        check_equal(verified.returncode, 6, "verify")
+        check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
+        check(backup.returncode != 0, "the backup fails")
+    check_equal(list((lab.path / "backups").iterdir()), [good], "the backups")
+
+
+def scenario_repair_during_backup(lab):
+    """a backup of files fails and displaces no other if the node finds corruption and repairs itself meanwhile"""
+    a, _ = lab.cluster("a", "b")
+    backups = lab.path / "backups"
+    a.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    with Resp(a) as client:
+        client.ask_all([(b"SET", b"key %d" % i, random.randbytes(4000)) for i in range(1500)])
+    a.wait_converged()
+    a.ok("backup", str(backups), "--files")
+    (good,) = backups.iterdir()
+    restart_without_row(a, b"victim")
+    eventually(a.is_ready, "a is ready")
+    command = [BIN / "kvctl", "-n", a.doors["client"], "backup", backups, "--files", "--keep", "1", "--rate", "1", "--full"]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backup:
+        eventually(lambda: len(list(backups.iterdir())) > 1, "the backup has begun")
+        backup.send_signal(signal.SIGSTOP)
+        try:
+            a.kvctl("verify")
+            eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1, "a has repaired itself")
+        finally:
+            backup.send_signal(signal.SIGCONT)
+        check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
+    check_equal((backup.returncode, list(backups.iterdir())), (1, [good]), "its exit code, and the backups")
+
+
+def scenario_no_load_at_corrupt_node(lab):
+    """a node that has lost a counter refuses restores and imports, which would double it after the repair"""
+    a, b = lab.cluster("a", "b")
+    a.ok("redis", "INCRBY", "victim", "100")
+    a.wait_converged()
+    loads = [("restore", str(lab.path / "good.backup")), ("import", str(lab.path / "good.ndjson"))]
+    a.ok("backup", loads[0][1])
+    a.ok("export", loads[1][1])
+    b.stop()
+    restart_without_row(a, b"victim")
+    check_equal(a.kvctl("verify").returncode, 6, "verify")
+    for load in loads:
+        check_contains(a.fails(7, *load), "a has found corrupt data", f"the refusal of {load[0]}")
+    b.start()
+    eventually(a.is_ready, "a has repaired itself")
+    check_equal(a.ok("get", "victim"), "100", "the counter")
+
+
+def scenario_copies_find_lost_item(lab):
+    """a backup or an export is the first to miss an item, of a collection that fills one page or several"""
+    for size in 3000, 100_000:
+        node = lab.node(f"of{size}")
+        names = [b"victim", *(b"field %032d" % i for i in range(size))]
+        with Resp(node) as redis:
+            for first in range(0, len(names), 1000):
+                redis.ask_all([(b"HSET", b"hash", name, b"1") for name in names[first:first + 1000]])
+            redis.ask_all([(b"HINCRBY", b"hash", name, b"1") for name in (b"new", *names[1:100])])
+        backups, files, lines = (str(lab.path / f"{size}{name}") for name in ("", ".backup", ".ndjson"))
+        node.ok("backup", backups)
+        node.ok("backup", files, "--files")
+        node.ok("backup", "verify", files)
+        check("corrupt" not in node.kvctl("export", lines).stderr and node.is_ready(), "an intact node is found intact")
+        good = list((lab.path / str(size)).iterdir())
+
+        restart_without_row(node, b"victim")
+        eventually(node.is_ready, "the start does not find the loss")
+        node.ok("backup", files, "--files")
+        check_contains(node.fails(1, "backup", "verify", files), "may lack keys or items", "the check of the files")
+        new = lab.node(f"restored{size}")
+        check_contains(new.kvctl("restore", files).stderr, "had corrupt data", "the warning of the restore")
+        check_equal(new.ok("redis", "HLEN", "hash"), str(size + 1), "the other fields")
+
+        node.stop()
+        twin = lab.node(f"twin{size}", data=shutil.copytree(node.data, lab.path / f"copy{size}"))
+        check_contains(twin.kvctl("export", lines).stderr, "has found corrupt data", "the warning of the export")
+        node.start()
+        check_contains(node.fails(1, "backup", backups, "--keep", "1", "--full"), "has found corrupt data", "the backup")
+        check_equal(list((lab.path / str(size)).iterdir()), good, "the backups")
+
+
+def edge_with_set(lab):
+    """Returns the edge, the hub, and the arguments of a mirror whose user may not run `verify`."""
+    edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
+    edge.ok("redis", "ACL", "SETUSER", "mirror", "on", ">secret", "~p:*", "~starling.mirror:*", "+@all", "-crdt.status")
+    (lab.path / "password").write_text("secret\n")
+    edge.ok("redis", "SADD", "p:set", "victim", *(f"member{i}" for i in range(3000)))
+    edge.digest()
+    login = ("--user", "mirror", "--password-file", str(lab.path / "password"))
+    return edge, hub, (*login, "mirror", "--hub", hub.doors["client"], "--up", "p:")
+
+
+def scenario_comparison_finds_lost_item(lab):
+    """a mirror that compares all keys is the first to miss an item, and does not delete it at the hub"""
+    edge, hub, mirror = edge_with_set(lab)
+    edge.ok(*mirror, "--once")
+    restart_without_row(edge, b"victim")
+    eventually(edge.is_ready, "the start does not find the loss")
+    check_contains(edge.kvctl(*mirror, "--overwrite").stderr, "corrupt", "the error of the mirror")
+    check_equal((hub.ok("redis", "SCARD", "p:set"), edge.is_ready()), ("3001", False), "the set at the hub, and the edge")
+
+
+def scenario_running_mirror_finds_lost_item(lab):
+    """a mirror that runs while its edge restarts without an item does not delete that item at the hub"""
+    edge, hub, mirror = edge_with_set(lab)
+    with subprocess.Popen([BIN / "kvctl", "-n", edge.doors["client"], *mirror], stderr=subprocess.DEVNULL) as process:
+        try:
+            eventually(lambda: hub.ok("redis", "SCARD", "p:set") == "3001", "the set is at the hub")
+            restart_without_row(edge, b"victim")
+            hub.ok("redis", "SADD", "p:set", "victim")  # the mirror compares this element
+            eventually(lambda: "corrupt" in edge.http("/readyz")[1] or hub.ok("redis", "SCARD", "p:set") != "3001", "it has compared")
+        finally:
+            process.kill()
+    check_equal(hub.ok("redis", "SCARD", "p:set"), "3001", "the set at the hub")
+
+
+def repairing_relay(node):
+    """Has the node repaired before it gets the first write of the key "marker"."""
+    syncs = node.metrics()["starling_state_syncs_total"]
+
+    def is_repaired():
+        return node.metrics()["starling_state_syncs_total"] > syncs
+
+    def pass_on(sender, server):
+        for end, data in arrivals(sender, server):
+            if end is sender and b"marker" in data and not is_repaired():
+                node.ok("repair", "--from", "b")
+                eventually(lambda: is_repaired() and node.is_ready(), "the node is repaired")
+            (server if end is sender else sender).sendall(data)
+
+    return relay(node.doors["client"], pass_on)
+
+
+def scenario_repair_during_load(lab):
+    """a restore, an import and the full copy of --follow fail if their node is repaired meanwhile, which can double a lost counter"""
+    a, _ = lab.cluster("a", "b")
+    backup, lines = str(lab.path / "good.backup"), str(lab.path / "good.ndjson")
+    a.ok("set", "marker", "1")
+    a.ok("backup", backup)
+    a.ok("export", lines)
+    with source() as redis:
+        client(redis.address).set("marker", 1)
+        follow = ("import", "--from-redis", redis.address, "--follow")
+        for load in ("restore", backup), ("import", lines), follow:
+            a.wait_converged()
+            with repairing_relay(a) as address:
+                done = run_kvctl("-n", address, "--timeout", "60s", *load)
+            check_contains(done.stderr, "has found corrupt data meanwhile", f"the error of {load}")
+            check_equal(done.returncode, 7, "its exit code")
+        check("resuming" not in a.kvctl(*follow, "--until-caught-up").stderr, "the next run begins the copy again")
