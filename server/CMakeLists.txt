@@ -198,6 +198,7 @@ starling_library(starling_replica
     replica/replica_node_commands.cc
     replica/replica_requests.cc
     replica/replica_status.cc
+    replica/replica_view.cc
     replica/admin/salvage_session.cc
     replica/seal_check.cc
     replica/snapshots/repair_announcement.cc

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
@@ -64,5 +65,13 @@ struct PeerView {
   // (`kvctl status`).
   std::uint64_t tombstone_bytes = 0;
 };
+
+// A node that misses most members cannot know whether they still hear each other.
+[[nodiscard]] inline bool may_forget(const PeerView& peer, const std::vector<PeerView>& peers) {
+  const auto missed = std::ranges::count(peers, false, &PeerView::connected);
+  const bool misses_most = missed > 1 && 2 * missed > std::ssize(peers);
+  return !peer.connected && !peer.cut && peer.sign_of_life.empty() && !misses_most &&
+         !peer.is_voter;
+}
 
 }  // namespace starling::replica
