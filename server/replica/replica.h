@@ -65,9 +65,10 @@ struct View {
   std::uint64_t log_bytes = 0;
   std::uint64_t log_budget_bytes = 0;
   std::uint64_t table_bytes = 0;
-  std::uint64_t evicted_bytes = 0;  // of clean cells, since the start
-  std::uint64_t held_bytes = 0;     // in the hold buffer: entries that came too early
-  std::uint64_t waiting_bytes = 0;  // requests that wait
+  std::uint64_t evicted_bytes = 0;   // of clean cells, since the start
+  std::uint64_t held_bytes = 0;      // in the hold buffer: entries that came too early
+  std::vector<Origin> held_origins;  // of these entries
+  std::uint64_t waiting_bytes = 0;   // requests that wait
   std::uint64_t waiting_requests = 0;
   std::uint64_t checkpoints = 0;
   std::uint64_t checkpoint_failures = 0;

@@ -195,6 +195,7 @@ View Replica::Impl::figures(Now now) const {
   view.table_bytes = group_->memtable().bytes();
   view.evicted_bytes = group_->memtable().eviction().evicted_bytes();
   view.held_bytes = group_->admission().held().bytes();
+  view.held_origins = group_->admission().held().origins();
   view.waiting_bytes = waiting_.bytes();
   view.waiting_requests = waiting_.size();
   view.checkpoints = checkpoints_.ingested();

@@ -53,7 +53,9 @@ std::string lacking(Cluster& cluster, std::size_t node, const VersionVector& goa
     return name + " has not applied the same entries as others";
   }
   // If a rollback has destroyed the first entries of a process, its later ones wait for a seal.
-  if (view.held_bytes != 0 && !cluster.judge().history().has_lost_origin(goal)) {
+  if (!std::ranges::all_of(view.held_origins, [&](const Origin& origin) {
+        return cluster.judge().history().is_lost(origin, goal);
+      })) {
     return name + " still holds entries back";
   }
   for (const std::string& reason : view.degraded_reasons()) {

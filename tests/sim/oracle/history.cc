@@ -168,11 +168,9 @@ const Written* History::original(const Written& salvaged) const {
   return nullptr;
 }
 
-bool History::has_lost_origin(const VersionVector& applied) const {
-  return std::ranges::any_of(streams_, [&](const auto& one) {
-    const auto& [origin, stream] = one;
-    return !stream.empty() && !applied.covers({origin, 1});
-  });
+bool History::is_lost(const Origin& origin, const VersionVector& applied) const {
+  const auto stream = streams_.find(origin);
+  return stream != streams_.end() && !stream->second.empty() && !applied.covers({origin, 1});
 }
 
 const Written* History::lacking(const VersionVector& seen, const VersionVector& there) const {

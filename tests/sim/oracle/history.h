@@ -98,8 +98,8 @@ class History {
   [[nodiscard]] bool has_all(const VersionVector& applied, const VersionVector& seen) const;
   // True if the origin of the dot is sealed and ends before it.
   [[nodiscard]] bool beyond_its_end(const Dot& dot) const;
-  // True if an origin has written entries, but `applied` has neither any of them nor its seal.
-  [[nodiscard]] bool has_lost_origin(const VersionVector& applied) const;
+  // True if the origin has written entries, but `applied` has neither any of them nor its seal.
+  [[nodiscard]] bool is_lost(const Origin& origin, const VersionVector& applied) const;
   // The state that follows from all entries that `seen` covers, applied in the order in which they
   // were written.
   [[nodiscard]] ReferenceState state_at(const VersionVector& seen) const;
