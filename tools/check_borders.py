@@ -27,9 +27,9 @@ RESP_ROOMS = {
     "values": ["call.h", "server.h", "session/session.h"],
 }
 OUTSIDE_RESP = ["crdt/", "wire/json/", "wire/rdb/", "wire/resp/", "wire/shard/", "common/text/", "wire/trace_context.h",
-                "wire/overview.h", "server/replica/", "server/scripts/", "server/raft/"]
+                "wire/overview.h", "wire/self_check.h", "server/replica/", "server/scripts/", "server/raft/"]
 OUTSIDE_THE_CORE = ["crdt/", "storage/store.h", "storage/state_files.h", "storage/key_row.h", "wire/messages.h",
-                    "wire/fields.h", "wire/json/", "wire/overview.h", "wire/restore.h", "wire/shard/", "common/text/", "server/raft/"]
+                    "wire/fields.h", "wire/json/", "wire/overview.h", "wire/self_check.h", "wire/restore.h", "wire/shard/", "common/text/", "server/raft/"]
 # The parts of a replica that its snapshot jobs and admin commands may use.
 REPLICA_PARTS = [*(f"{room}/" for room in CORE_ROOMS), "checkpoint_scheduler.h", "effects.h", "pending_effects.h", "readiness.h",
                  "replica.h", "seal_check.h", "state_damage.h"]

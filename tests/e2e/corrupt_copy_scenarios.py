@@ -213,7 +213,8 @@ def scenario_running_mirror_finds_lost_item(lab):
         try:
             eventually(lambda: hub.ok("redis", "SCARD", "p:set") == "3001", "the set is at the hub")
             restart_without_row(edge, b"victim")
-            hub.ok("redis", "SADD", "p:set", "victim")  # the mirror compares this element
+            for change in "SREM", "SADD":  # so the mirror compares this element
+                hub.ok("redis", change, "p:set", "victim")
             eventually(lambda: "corrupt" in edge.http("/readyz")[1] or hub.ok("redis", "SCARD", "p:set") != "3001", "it has compared")
         finally:
             process.kill()

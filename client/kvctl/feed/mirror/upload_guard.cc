@@ -9,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "client/kvctl/feed/service.h"
 #include "client/kvctl/os/random_id.h"
 #include "common/try.h"
 #include "crdt/internal_db.h"
@@ -77,7 +78,7 @@ Result<UploadGuard::Eviction> UploadGuard::eviction_at_edge() {
                   json.value("/data/policy"_json_pointer, "") != "noeviction"};
 }
 
-// A node before 0.4.0 has no such check.
+// A node before 0.4.0 has no such check. Any other lasting refusal also stops the upload itself.
 Result<void> UploadGuard::await_self_check(bool repeats) {
   Command check{.code = CommandCode::verify,
                 .args = {std::string(wire::self_check_argument)},
@@ -85,9 +86,9 @@ Result<void> UploadGuard::await_self_check(bool repeats) {
   for (std::chrono::milliseconds pause(1);; pause = std::min(2 * pause, max_self_check_pause)) {
     const auto has_passed = edge_.client().call<std::int64_t>(check);
     if (!has_passed) {
-      const ErrorCode code = has_passed.error().code;
-      const bool is_old_node = code == ErrorCode::bad_request || code == ErrorCode::refused;
-      return is_old_node ? Result<void>() : std::unexpected(has_passed.error());
+      const Error& error = has_passed.error();
+      const bool is_old_node = error.code == ErrorCode::bad_request || !may_pass(error);
+      return is_old_node ? Result<void>() : std::unexpected(error);
     }
     if (*has_passed == 1) {
       return {};
