@@ -121,6 +121,9 @@ class RestoreRun {
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
     }
+    if (facts->is_corrupt) {  // a LoadCheck passes if it gets no answer
+      return cli::corrupt_target("restore", facts->name);
+    }
     if (!facts->unreachable_members.empty()) {
       note(
           fmt::format("warning: {} cannot reach {}. A restored value is a new write, and can win "

@@ -18,21 +18,22 @@ StatusView current_status(const Globals& globals) {
 }  // namespace
 
 // A node cannot replace or keep a value that it has lost, and its repair brings that value back.
-std::optional<Failure> LoadCheck::watch(const Session& shard) {
-  shards_.push_back({shard.globals(), current_status(shard.globals())});
-  const StatusView& status = shards_.back().before;
-  if (!status.is_corrupt) {
-    return std::nullopt;
-  }
-  return Failure{
+Failure corrupt_target(std::string_view command, std::string_view node) {
+  return {
       .exit = exit_refused,
       .code = "refused",
-      .what = fmt::format("{}: the node {} has found corrupt data", command_, status.name),
+      .what = fmt::format("{}: the node {} has found corrupt data", command, node),
       .where = {},
       .cause = "counters and lists that it has lost would be doubled after its repair",
       .advice =
           "name another member with -n ADDR, or wait for the repair; replace a sole member by a "
           "new node"};
+}
+
+std::optional<Failure> LoadCheck::watch(const Session& shard) {
+  shards_.push_back({shard.globals(), current_status(shard.globals())});
+  const StatusView& status = shards_.back().before;
+  return status.is_corrupt ? std::optional(corrupt_target(command_, status.name)) : std::nullopt;
 }
 
 std::optional<Failure> LoadCheck::corruption(std::string_view retry) const {

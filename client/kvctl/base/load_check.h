@@ -11,6 +11,9 @@
 
 namespace starling::cli {
 
+// The refusal of a restore or an import at a node that has found corrupt data.
+[[nodiscard]] Failure corrupt_target(std::string_view command, std::string_view node);
+
 // Compares the overview of one node of each shard before and after the writes. A node that does not
 // answer both times counts as having found no corruption and evicted nothing.
 class LoadCheck {

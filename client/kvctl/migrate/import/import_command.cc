@@ -285,7 +285,7 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
 }
 
 // Runs an import unless a node is corrupt. It fails if a node finds corruption or evicts keys
-// meanwhile. Ctrl-C ends --follow without these checks; it checks each full copy for corruption.
+// meanwhile. An endless --follow checks only its full copies, and only for corruption.
 int import_with_checks(Session& session, const Invocation& call, const std::function<int()>& load) {
   if (call.has("--dry-run")) {
     return load();
