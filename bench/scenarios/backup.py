@@ -110,6 +110,9 @@ def main(keys: str = "1000000", value_bytes: str = "100", runs: str = "7") -> No
         node = lab.node("a", "--memory", "1GiB")
         fill(node, int(keys), int(value_bytes))
         node.ok("backup", lab.path / "first.backup", timeout=600)  # waits for a checkpoint, and gives compactions time
+        first = seconds_of(BIN / "kvctl", "-n", node.doors["client"], "backup", lab.path / "checked", "--files")
+        shutil.rmtree(lab.path / "checked")
+        print(f"the first backup of files after a start, with the check of the node: {first:.1f} s")
         measure(node, lab.path, ["--files"], int(runs))
         measure(node, lab.path, [], int(runs))
 

@@ -78,14 +78,15 @@ starling_library(starling_cli
     backup/snapshot_copy.cc
     backup/verification.cc
     base/document_parts.cc
-    base/load_check.cc
     base/input.cc
     base/json.cc
     base/key_press.cc
     base/line_editor.cc
+    base/load_check.cc
     base/node_redis.cc
     base/output.cc
     base/password.cc
+    base/self_check.cc
     base/session.cc
     base/shards.cc
     base/status_view.cc

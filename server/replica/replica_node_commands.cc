@@ -24,11 +24,13 @@ bool is_special(const wire::Command& command) { return command.code >= CommandCo
 
 // True for the commands that an operator needs while the node serves no clients. The data of a node
 // that is refused for good can still be saved.
-bool works_while_not_ready(CommandCode code, bool is_refused_for_good) {
+bool works_while_not_ready(const wire::Command& command, bool is_refused_for_good) {
   using enum CommandCode;
+  const CommandCode code = command.code;
+  const bool saves_state =
+      code == export_ || code == backup || code == salvage || wire::is_self_check(command);
   return code == status || code == partition || code == heal || code == forget ||
-         code == shard_routes ||
-         (is_refused_for_good && (code == export_ || code == backup || code == salvage));
+         code == shard_routes || (is_refused_for_good && saves_state);
 }
 
 wire::Result explain_key(Explainer explainer, const wire::Command& command) {
@@ -199,8 +201,9 @@ bool Replica::Impl::serve_special(const ClientRequest& request, Now now) {
     pending_.refuse(request,
                     {wire::ErrorCode::bad_request,
                      "a scan, an export or a command about the node must be alone in its request"});
-  } else if (auto problem = works_while_not_ready(code, is_refused) ? std::nullopt
-                                                                    : readiness_.cannot_serve()) {
+  } else if (auto problem = works_while_not_ready(command, is_refused)
+                                ? std::nullopt
+                                : readiness_.cannot_serve()) {
     pending_.refuse(request, std::move(*problem));
   } else if (code == CommandCode::verify && command.args.size() == 1 &&
              command.args[0] == LastVerify::argument) {

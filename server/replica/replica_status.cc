@@ -196,6 +196,7 @@ std::string Replica::Impl::overview(Now now) const {
   json.begin_object();
   write_identity(json, config_, node_);
   json.key("ready_for_writes").value(view.ready && view.not_ready.empty());
+  json.key("epoch").value(view.origin.epoch);
   json.key("corrupt").value(view.has_damaged_data);
   json.key("corruptions").value(store_.known_damage().findings());
   if (view.shard) {

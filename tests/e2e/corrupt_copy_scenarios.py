@@ -111,24 +111,21 @@ def scenario_corruption_during_backup(lab):
 
 
 def scenario_repair_during_backup(lab):
-    """a backup of files fails and displaces no other if the node finds corruption and repairs itself meanwhile"""
+    """a backup of files fails and displaces no other if the node is repaired meanwhile"""
     a, _ = lab.cluster("a", "b")
     backups = lab.path / "backups"
-    a.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
     with Resp(a) as client:
         client.ask_all([(b"SET", b"key %d" % i, random.randbytes(4000)) for i in range(1500)])
     a.wait_converged()
     a.ok("backup", str(backups), "--files")
     (good,) = backups.iterdir()
-    restart_without_row(a, b"victim")
-    eventually(a.is_ready, "a is ready")
     command = [BIN / "kvctl", "-n", a.doors["client"], "backup", backups, "--files", "--keep", "1", "--rate", "1", "--full"]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as backup:
         eventually(lambda: len(list(backups.iterdir())) > 1, "the backup has begun")
         backup.send_signal(signal.SIGSTOP)
         try:
-            a.kvctl("verify")
-            eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1, "a has repaired itself")
+            a.ok("repair", "--from", "b")
+            eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1, "a is repaired")
         finally:
             backup.send_signal(signal.SIGCONT)
         check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
@@ -171,6 +168,7 @@ def scenario_copies_find_lost_item(lab):
 
         restart_without_row(node, b"victim")
         eventually(node.is_ready, "the start does not find the loss")
+        files = str(lab.path / f"{size}-new.backup")  # it displaces no backup, so the node makes no check
         node.ok("backup", files, "--files")
         check_contains(node.fails(1, "backup", "verify", files), "may lack keys or items", "the check of the files")
         new = lab.node(f"restored{size}")
@@ -183,6 +181,24 @@ def scenario_copies_find_lost_item(lab):
         node.start()
         check_contains(node.fails(1, "backup", backups, "--keep", "1", "--full"), "has found corrupt data", "the backup")
         check_equal(list((lab.path / str(size)).iterdir()), good, "the backups")
+
+
+def scenario_backup_of_files_finds_lost_item(lab):
+    """a backup of files is the first to miss an item, and displaces no other"""
+    node = lab.node("sole")
+    node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(3000)))
+    backup = (*login_for_backups(lab, node), "backup", "--files")
+    targets = (str(lab.path / "backups"), "--keep", "1"), (str(lab.path / "nightly.backup"),)
+    for target in targets:
+        node.ok(*backup, *target)
+    good = {path: path.read_bytes() for path in lab.path.rglob("*.backup")}
+    node.stop()
+    for number, target in enumerate(targets):
+        twin = lab.node(f"twin{number}", data=shutil.copytree(node.data, lab.path / f"copy{number}"))
+        restart_without_row(twin, b"victim")
+        eventually(twin.is_ready, "the start does not find the loss")
+        check_contains(twin.fails(1, *backup, *target), "has found corrupt data", f"the backup to {target}")
+    check({path: path.read_bytes() for path in lab.path.rglob("*.backup")} == good, "the backups are unchanged")
 
 
 def edge_with_set(lab):
@@ -221,21 +237,23 @@ def scenario_running_mirror_finds_lost_item(lab):
     check_equal(hub.ok("redis", "SCARD", "p:set"), "3001", "the set at the hub")
 
 
-def repairing_relay(node):
-    """Has the node repaired before it gets the first write of the key "marker"."""
-    syncs = node.metrics()["starling_state_syncs_total"]
-
-    def is_repaired():
-        return node.metrics()["starling_state_syncs_total"] > syncs
+def interrupting_relay(node, interrupt):
+    """Calls `interrupt` before the node gets the first write of the key "marker"."""
+    pending = [interrupt]
 
     def pass_on(sender, server):
         for end, data in arrivals(sender, server):
-            if end is sender and b"marker" in data and not is_repaired():
-                node.ok("repair", "--from", "b")
-                eventually(lambda: is_repaired() and node.is_ready(), "the node is repaired")
+            if end is sender and b"marker" in data and pending:
+                pending.pop()()
             (server if end is sender else sender).sendall(data)
 
     return relay(node.doors["client"], pass_on)
+
+
+def repair(node):
+    syncs = node.metrics()["starling_state_syncs_total"]
+    node.ok("repair", "--from", "b")
+    eventually(lambda: node.metrics()["starling_state_syncs_total"] > syncs and node.is_ready(), "the node is repaired")
 
 
 def scenario_repair_during_load(lab):
@@ -250,8 +268,79 @@ def scenario_repair_during_load(lab):
         follow = ("import", "--from-redis", redis.address, "--follow")
         for load in ("restore", backup), ("import", lines), follow:
             a.wait_converged()
-            with repairing_relay(a) as address:
+            with interrupting_relay(a, lambda: repair(a)) as address:
                 done = run_kvctl("-n", address, "--timeout", "60s", *load)
             check_contains(done.stderr, "has found corrupt data meanwhile", f"the error of {load}")
             check_equal(done.returncode, 7, "its exit code")
         check("resuming" not in a.kvctl(*follow, "--until-caught-up").stderr, "the next run begins the copy again")
+
+
+def scenario_repair_and_restart_during_load(lab):
+    """a restore and an import warn if their node restarts meanwhile, because it no longer knows of its repair"""
+    a, _ = lab.cluster("a", "b")
+    loads = [("restore", str(lab.path / "good.backup")), ("import", str(lab.path / "good.ndjson"))]
+    a.ok("set", "marker", "1")
+    a.ok("backup", loads[0][1])
+    a.ok("export", loads[1][1])
+
+    def repair_and_restart():
+        repair(a)
+        a.stop()
+        a.start()
+
+    for load in loads:
+        check("warning" not in a.kvctl(*load).stderr, f"an undisturbed {load[0]} does not warn")
+        a.wait_converged()
+        with interrupting_relay(a, repair_and_restart) as address:
+            done = run_kvctl("-n", address, "--timeout", "60s", *load)
+        check_contains(done.stderr, "warning: the node a has restarted", f"the notes of the {load[0]}")
+        check_equal(done.returncode, 0, "its exit code")
+
+
+def scenario_node_is_down_at_start_of_import(lab):
+    """an import that could not ask its node before the first write warns"""
+    node = lab.node("sole")
+    lines = str(lab.path / "good.ndjson")
+    node.ok("set", "marker", "1")
+    node.ok("export", lines)
+    node.ok("del", "marker")
+
+    def drop_overviews(sender, server):
+        for end, data in arrivals(sender, server):
+            if end is sender and b"overview" in data and node.kvctl("get", "marker").returncode != 0:
+                return
+            (server if end is sender else sender).sendall(data)
+
+    with relay(node.doors["client"], drop_overviews) as address:
+        done = run_kvctl("-n", address, "--timeout", "1s", "import", lines)
+    check_contains(done.stderr, f"the node at {address} has restarted or did not answer", "the warning")
+    check_equal((done.returncode, node.ok("get", "marker")), (0, "1"), "the exit code, and the key")
+
+
+def scenario_repair_while_following(lab):
+    """an endless --follow fails at its end if its node was repaired after the full copy"""
+    a, _ = lab.cluster("a", "b")
+    with source() as redis:
+        command = [BIN / "kvctl", "-n", a.doors["client"], "import", "--from-redis", redis.address, "--follow"]
+        with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as follower:
+            try:
+                check(any("following the changes" in line for line in follower.stderr), "the full copy ends")
+                repair(a)
+            finally:
+                follower.terminate()
+            check_contains(follower.stderr.read(), "has found corrupt data meanwhile", "the error")
+    check_equal(follower.returncode, 7, "the exit code")
+
+
+def scenario_repair_during_export(lab):
+    """an export fails if its node is repaired meanwhile"""
+    a, _ = lab.cluster("a", "b")
+    with Resp(a) as redis:
+        redis.ask_all([(b"SET", b"key %d" % i, b"x" * 4000) for i in range(1500)])
+    a.wait_converged()
+    command = [BIN / "kvctl", "-n", a.doors["client"], "export"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as export:
+        export.stdout.readline()  # the full pipe stops the export
+        repair(a)
+        check_contains(export.communicate()[1], "has replaced its state", "the error")
+    check(export.returncode != 0, "the export fails")

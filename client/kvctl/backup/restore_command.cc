@@ -121,7 +121,7 @@ class RestoreRun {
     if (!facts) {
       return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
     }
-    if (facts->is_corrupt) {  // a LoadCheck passes if it gets no answer
+    if (facts->is_corrupt) {  // a LoadCheck only warns if it gets no answer
       return cli::corrupt_target("restore", facts->name);
     }
     if (!facts->unreachable_members.empty()) {
@@ -468,7 +468,7 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
     return found;
   };
   std::optional<cli::Failure> failure;
-  cli::LoadCheck check("restore");
+  cli::LoadCheck check("restore", cli::LoadCheck::Evictions::fail);
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.check_cluster(any_has_keys, find_change);
     failure = failure ? failure : check.watch(run.session());
@@ -482,8 +482,7 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
   }
   // Before the restored users can take away the permission to ask.
   if (!failure && !call.has("--dry-run")) {
-    constexpr std::string_view retry = "restore again with --replace";
-    late = check.corruption(retry).or_else([&] { return check.eviction(retry); });
+    late = check.finish("restore again with --replace");
   }
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.restore_cluster_data();

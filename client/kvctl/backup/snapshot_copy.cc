@@ -296,12 +296,13 @@ cli::Failure lost_snapshot(const Error& error, const cli::Session& session) {
   return failure;
 }
 
+CallOptions backup_call_options(const cli::Session& session) {
+  return {.deadline = session.globals().timeout_or(5min)};
+}
+
 NodeQueries backup_queries(cli::Session& session) {
-  return {session,
-          session.client(),
-          "backup",
-          "up to 5 minutes, or as long as --timeout says",
-          {.deadline = session.globals().timeout_or(5min)}};
+  return {session, session.client(), "backup", "up to 5 minutes, or as long as --timeout says",
+          backup_call_options(session)};
 }
 
 std::expected<Index, cli::Failure> finish_backup(cli::Session& session, const NodeFacts& before,

@@ -35,6 +35,7 @@ class KnownBlocks {
 };
 
 // The queries of a backup wait long, because the first page waits for a checkpoint.
+[[nodiscard]] CallOptions backup_call_options(const cli::Session& session);
 [[nodiscard]] NodeQueries backup_queries(cli::Session& session);
 
 struct CopyOptions {

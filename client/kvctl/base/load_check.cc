@@ -11,8 +11,30 @@ namespace starling::cli {
 namespace {
 
 // Uses a new connection, because the node may have restarted since the last call.
-StatusView current_status(const Globals& globals) {
-  return ask_overview(Session(globals).client()).value_or(StatusView());
+Result<StatusView> current_overview(const Globals& globals) {
+  return ask_overview(Session(globals).client());
+}
+
+Failure late_corruption(std::string_view command, std::string_view node, std::string_view retry) {
+  return {.exit = exit_refused,
+          .code = "refused",
+          .what = fmt::format("{}: the node {} has found corrupt data meanwhile, so counters and "
+                              "lists may be doubled",
+                              command, node),
+          .where = {},
+          .cause = "its repair brings back values that it had lost, beside the new ones",
+          .advice = fmt::format("wait for the repair, and {}", retry)};
+}
+
+Failure eviction(std::string_view command, std::int64_t keys, std::string_view retry) {
+  return {.exit = exit_refused,
+          .code = "evicted",
+          .what = fmt::format("{}: the cluster evicted {} {} meanwhile, so keys may be missing and "
+                              "large ones incomplete",
+                              command, keys, keys == 1 ? "key" : "keys"),
+          .where = {},
+          .cause = "the data has reached --max-data",
+          .advice = fmt::format("raise --max-data, and {}", retry)};
 }
 
 }  // namespace
@@ -31,51 +53,34 @@ Failure corrupt_target(std::string_view command, std::string_view node) {
 }
 
 std::optional<Failure> LoadCheck::watch(const Session& shard) {
-  shards_.push_back({shard.globals(), current_status(shard.globals())});
-  const StatusView& status = shards_.back().before;
-  return status.is_corrupt ? std::optional(corrupt_target(command_, status.name)) : std::nullopt;
+  shards_.push_back({shard.globals(), current_overview(shard.globals())});
+  const Result<StatusView>& before = shards_.back().before;
+  return before && before->is_corrupt ? std::optional(corrupt_target(command_, before->name))
+                                      : std::nullopt;
 }
 
-std::optional<Failure> LoadCheck::corruption(std::string_view retry) const {
-  for (const auto& [globals, before] : shards_) {
-    const StatusView now = current_status(globals);
-    if (now.node == before.node && (now.is_corrupt || now.corruptions > before.corruptions)) {
-      return Failure{
-          .exit = exit_refused,
-          .code = "refused",
-          .what = fmt::format("{}: the node {} has found corrupt data meanwhile, so counters and "
-                              "lists may be doubled",
-                              command_, now.name),
-          .where = {},
-          .cause = "its repair brings back values that it had lost, beside the new ones",
-          .advice = fmt::format("wait for the repair, and {}", retry)};
-    }
-  }
-  return std::nullopt;
-}
-
-std::optional<Failure> LoadCheck::eviction(std::string_view retry) const {
+std::optional<Failure> LoadCheck::finish(std::string_view retry) const {
   std::int64_t evicted = 0;
   for (const auto& [globals, before] : shards_) {
-    if (before.evicted_keys < 0) {
-      continue;
+    const auto now = current_overview(globals);
+    const bool is_same_node = now && before && now->node == before->node;
+    if (now && (now->is_corrupt || (is_same_node && now->corruptions > before->corruptions))) {
+      return late_corruption(command_, now->name, retry);
     }
-    if (const StatusView now = current_status(globals); now.node == before.node) {
-      evicted += std::max<std::int64_t>(now.evicted_keys - before.evicted_keys, 0);
+    if (is_same_node && before->evicted_keys >= 0) {
+      evicted += std::max<std::int64_t>(now->evicted_keys - before->evicted_keys, 0);
+    }
+    if (!is_same_node || now->epoch != before->epoch) {
+      print_note(globals, command_,
+                 fmt::format("warning: the node {} has restarted or did not answer. If it has "
+                             "repaired corrupt data{} meanwhile, {}",
+                             before ? before->name : "at " + Session(globals).where(),
+                             evictions_ == Evictions::fail ? " or evicted keys" : "", retry));
     }
   }
-  if (evicted == 0) {
-    return std::nullopt;
-  }
-  return Failure{
-      .exit = exit_refused,
-      .code = "evicted",
-      .what = fmt::format("{}: the cluster evicted {} {} meanwhile, so keys may be missing and "
-                          "large ones incomplete",
-                          command_, evicted, evicted == 1 ? "key" : "keys"),
-      .where = {},
-      .cause = "the data has reached --max-data",
-      .advice = fmt::format("raise --max-data, and {}", retry)};
+  return evicted > 0 && evictions_ == Evictions::fail
+             ? std::optional(eviction(command_, evicted, retry))
+             : std::nullopt;
 }
 
 }  // namespace starling::cli

@@ -209,6 +209,12 @@ int fail(const Globals& globals, const Session& session, std::string_view comman
   return fail(globals, describe(error, command, session.where(), session.greeted()));
 }
 
+bool may_pass(const Error& error) {
+  return error.reason == ErrorReason::session_ended ||
+         (error.code != ErrorCode::refused && error.code != ErrorCode::unsupported &&
+          error.code != ErrorCode::protocol);
+}
+
 void print_note(const Globals& globals, std::string_view command, std::string_view sentence) {
   flush_output();
   const std::string text = escaped(fmt::format("{}: {}", command, sentence));

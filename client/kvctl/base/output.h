@@ -28,6 +28,8 @@ struct Failure {
 int fail(const Globals& globals, const Failure& failure);
 int fail(const Globals& globals, const Session& session, std::string_view command,
          const Error& error);
+// False for an error that only the operator can remove, such as a wrong password.
+[[nodiscard]] bool may_pass(const Error& error);
 // Prints a sentence that is no failure to standard error; with --json as {"note":…}.
 void print_note(const Globals& globals, std::string_view command, std::string_view sentence);
 // `greeted`: the handshake with a node has succeeded before.

@@ -259,6 +259,7 @@ Expected<StatusView> parse_status(std::string_view json) {
   view.disk_full = truth(document, "disk_full");
   view.disk_low = truth(document, "disk_low");
   view.is_corrupt = truth(document, "corrupt");
+  view.epoch = number(document, "epoch", 0);
   view.corruptions = number(document, "corruptions", 0);
   view.disk_free_bytes = number(document, "disk_free_bytes", -1);
   view.disk_total_bytes = number(document, "disk_total_bytes", -1);

@@ -106,6 +106,7 @@ struct StatusView {
   bool disk_low = false;         // writes are refused before another tenth of the disk is used
   bool is_corrupt = false;       // the stored data; only in an overview
   std::int64_t corruptions = 0;  // found since the node started; likewise
+  std::int64_t epoch = 0;        // grows with each start of the node; likewise
   std::int64_t disk_free_bytes = -1;  // -1: the node does not tell
   std::int64_t disk_total_bytes = -1;
   // Sentences about two other members without a link, and about the removals of the last week.

@@ -11,12 +11,6 @@
 
 namespace starling::cli {
 
-bool may_pass(const Error& error) {
-  return error.reason == ErrorReason::session_ended ||
-         (error.code != ErrorCode::refused && error.code != ErrorCode::unsupported &&
-          error.code != ErrorCode::protocol);
-}
-
 void exit_with(const Globals& globals, const Failure& failure) {
   std::_Exit(fail(globals, failure));
 }

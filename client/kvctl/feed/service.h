@@ -13,9 +13,6 @@
 
 namespace starling::cli {
 
-// False for an error that only the operator can remove, such as a wrong password.
-[[nodiscard]] bool may_pass(const Error& error);
-
 // Ends the process from any thread.
 [[noreturn]] void exit_with(const Globals& globals, const Failure& failure);
 

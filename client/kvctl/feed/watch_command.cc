@@ -12,6 +12,7 @@
 
 #include "client/kvctl/base/input.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/commands.h"
 #include "client/kvctl/feed/read_position.h"

@@ -1,4 +1,4 @@
-// Reads the whole state for a mirror, which would take a lost row for a deleted one.
+// Reads the whole state for a mirror or a backup of files, which would not notice a lost row.
 #pragma once
 
 #include <cstdint>

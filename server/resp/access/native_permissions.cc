@@ -59,8 +59,13 @@ std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Comm
   return refusal_of(user, *find_subcommand(*find_command(words[0]), words[1]), words);
 }
 
-// `CRDT.CHANGES` with any prefix will do.
-std::optional<NativeRefusal> refusal_of_feed(const User& user) {
+// The permissions for a backup will do, or `CRDT.CHANGES` with any prefix.
+std::optional<NativeRefusal> refusal_of_self_check(const User& user) {
+  wire::Request backup;
+  backup.commands.emplace_back().code = CommandCode::backup;
+  if (!native_refusal(user, backup)) {
+    return std::nullopt;
+  }
   const std::array<std::string_view, 2> words{"crdt.changes", "now"};
   auto refused = refusal_of(user, *find_command(words[0]), words);
   return refused && refused->reason == "command" ? refused : std::nullopt;
@@ -99,7 +104,7 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
       continue;
     }
     if (wire::is_self_check(command)) {
-      if (auto refused = refusal_of_feed(user)) {
+      if (auto refused = refusal_of_self_check(user)) {
         return refused;
       }
       continue;

@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/output.h"
+#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/feed/mirror/change_copier.h"
 #include "client/kvctl/feed/mirror/mirror_start.h"
@@ -76,7 +78,9 @@ class PrefixMirror {
 
 Result<void> PrefixMirror::follow(const std::stop_token& stop) {
   TRY(begin());
-  TRY(plan_.is_up && is_scanning() ? guard_.await_self_check(/*repeats=*/true) : Result<void>());
+  if (plan_.is_up && is_scanning()) {  // the comparison would delete a lost row at the hub
+    TRY(await_self_check(edge_.client(), {.repeats = true}));
+  }
   do {
     TRY(round());
   } while (!(plan_.is_once || stop.stop_requested()) || !owner_.is_caught_up() ||

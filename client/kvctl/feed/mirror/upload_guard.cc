@@ -1,24 +1,18 @@
 #include "client/kvctl/feed/mirror/upload_guard.h"
 
-#include <algorithm>
-#include <chrono>
 #include <sstream>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include <nlohmann/json.hpp>
 
-#include "client/kvctl/feed/service.h"
+#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/os/random_id.h"
 #include "common/try.h"
 #include "crdt/internal_db.h"
-#include "wire/self_check.h"
 
 namespace starling::cli {
 namespace {
-
-constexpr std::chrono::milliseconds max_self_check_pause(200);
 
 std::string upload_count_key(const MirrorPlan& plan) {
   return plan.prefix + std::string(upload_count_infix) + std::to_string(plan.db);
@@ -78,29 +72,9 @@ Result<UploadGuard::Eviction> UploadGuard::eviction_at_edge() {
                   json.value("/data/policy"_json_pointer, "") != "noeviction"};
 }
 
-// A node before 0.4.0 has no such check. Any other lasting refusal also stops the upload itself.
-Result<void> UploadGuard::await_self_check(bool repeats) {
-  Command check{.code = CommandCode::verify,
-                .args = {std::string(wire::self_check_argument)},
-                .number = repeats ? 1 : 0};
-  for (std::chrono::milliseconds pause(1);; pause = std::min(2 * pause, max_self_check_pause)) {
-    const auto has_passed = edge_.client().call<std::int64_t>(check);
-    if (!has_passed) {
-      const Error& error = has_passed.error();
-      const bool is_old_node = error.code == ErrorCode::bad_request || !may_pass(error);
-      return is_old_node ? Result<void>() : std::unexpected(error);
-    }
-    if (*has_passed == 1) {
-      return {};
-    }
-    check.number = 0;
-    std::this_thread::sleep_for(pause);
-  }
-}
-
 // The state is stored each time, because that fails after a flush.
 Result<void> UploadGuard::before_upload() {
-  TRY(await_self_check(/*repeats=*/false));
+  TRY(await_self_check(edge_.client()));  // a lost row looks like a delete
   const Eviction eviction = TRY(eviction_at_edge());
   if (eviction.is_on || eviction.periods != state_->eviction_periods) {
     return std::unexpected(Error{ErrorCode::behind, "the edge may have evicted keys"});

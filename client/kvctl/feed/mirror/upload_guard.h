@@ -37,10 +37,6 @@ class UploadGuard {
   };
   [[nodiscard]] Result<Eviction> eviction_at_edge();
 
-  // Waits until the edge has looked for lost rows, which a comparison would delete at the hub. Its
-  // node does that once after each start, and again with `repeats`.
-  [[nodiscard]] Result<void> await_self_check(bool repeats);
-
   // Between a read of the edge and the write to the hub that follows from it.
   [[nodiscard]] Result<void> before_upload();
   [[nodiscard]] Result<void> end_round();

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 
 namespace starling::cli {

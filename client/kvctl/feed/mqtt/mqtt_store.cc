@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "client/kvctl/base/output.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/random_id.h"
 #include "common/text/hex.h"

@@ -285,27 +285,27 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
 }
 
 // Runs an import unless a node is corrupt. It fails if a node finds corruption or evicts keys
-// meanwhile. An endless --follow checks only its full copies, and only for corruption.
+// meanwhile. An endless --follow may feed a cache, so it ignores evictions.
 int import_with_checks(Session& session, const Invocation& call, const std::function<int()>& load) {
   if (call.has("--dry-run")) {
     return load();
   }
-  LoadCheck check("import");
-  for (Shard& shard : all_shards(session).value_or(Shards())) {
+  const bool is_endless = call.has("--follow") && !call.has("--until-caught-up");
+  LoadCheck check("import", is_endless ? LoadCheck::Evictions::ignore : LoadCheck::Evictions::fail);
+  for (const Shard& shard : all_shards(session).value_or(single_shard(session))) {
     if (const auto refusal = check.watch(shard.session)) {
       return fail(session.globals(), *refusal);
     }
   }
   const int exit = load();
-  const bool is_endless = call.has("--follow") && !call.has("--until-caught-up");
-  if (is_endless || (exit != exit_ok && exit != exit_refused)) {
+  if (exit != exit_ok && exit != exit_refused) {
     return exit;
   }
   const bool resumes = call.has("--journal") || call.has("--session");
   const std::string_view retry = call.has("--follow") ? "import again with --fresh"
                                  : resumes ? "import again with a new --journal or --session"
                                            : "import again";
-  const auto failure = check.corruption(retry).or_else([&] { return check.eviction(retry); });
+  const auto failure = check.finish(retry);
   return failure ? fail(session.globals(), *failure) : exit;
 }
 
