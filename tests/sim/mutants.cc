@@ -142,6 +142,8 @@ constexpr auto all = std::to_array<Mutant>({
            200, "TTL a key lives as long"},
     Mutant{"stamps_by_own_clock", "a node stamps entries by its own clock, however wrong",
            "one_clock_ahead", 0},
+    Mutant{"clock_counts_twice", "the clock of a peer with two links outvotes this node",
+           "wrong_clock_on_two_links", 0},
     Mutant{"late_heartbeat_sets_clock", "late heartbeats set the cluster's clock back",
            "heartbeats_in_a_queue", 0},
     Mutant{"pull_repeated_early", "a pull is repeated while its answer is on the link",

@@ -59,7 +59,8 @@ void ClockSync::update_cluster_time(Now now) {
   const std::int64_t own_ms = clocks.ahead_ms(now.unix_ms, now);
   SmallVector<std::int64_t, 8> ahead_ms;
   for (const auto& [connection, link] : links_) {
-    if (link.greeted) {
+    // A peer has one vote, also while it has two links.
+    if (link.greeted && (links_.to(link.node) == &link || mutant("clock_counts_twice"))) {
       ahead_ms.push_back(link.timing.wall_clock.ahead_ms());
     }
   }

@@ -155,6 +155,30 @@ void clock_not_adopted(Stage& stage) {
   stage.expect_value(n2, "k", "newer");
 }
 
+// n1 is an hour ahead, and is the only peer of n0. Nodes that dial each other have two links for a
+// moment; a process on a copied directory makes that moment last.
+void wrong_clock_on_two_links(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  const NodeIndex n2 = stage.node();
+  stage.settle();
+  const NodeIndex copy = stage.absent_copy(n1);
+  stage.cluster().clock(n1).skew_ms = stage.cluster().clock(copy).skew_ms = 3'600'000;
+  stage.isolate(n2);
+  stage.start(copy);
+  stage.run(5 * second);
+  stage.expect(contains_reason(stage.view(n0).degraded_reasons(), "identity"), "sim",
+               "n0 has only one link: this scenario proves nothing");
+  stage.set(n0, "k", "older");
+  stage.run(2 * second);
+  stage.set(n2, "k", "newer");
+  stage.kill(copy);
+  stage.heal();
+  stage.run(5 * second);
+  stage.expect_value(n0, "k", "newer");
+  stage.expect_value(n2, "k", "newer");
+}
+
 // n1 has once run with a clock that was ten years ahead.
 void clock_once_ahead(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -208,6 +232,8 @@ constexpr std::array rows_of_clocks = {
     Scenario{"clock_not_adopted",
              "a timestamp from a clock that is ahead pulls no other clock along",
              clock_not_adopted},
+    Scenario{"wrong_clock_on_two_links", "a peer with two links has one vote for the time",
+             wrong_clock_on_two_links},
     Scenario{"clock_once_ahead", "a clock that was once ahead wins no later conflicts",
              clock_once_ahead},
     Scenario{"late_heartbeat", "a heartbeat that comes late moves no deadline", late_heartbeat},

@@ -1,5 +1,4 @@
 // Processes that end, that run on unseen, or that return from a copy (R8.1).
-#include <algorithm>
 #include <array>
 #include <string>
 
@@ -12,10 +11,6 @@ namespace {
 using enum wire::CommandCode;
 
 constexpr std::uint64_t sealed_within_us = 30 * second;
-
-bool contains_reason(const std::vector<std::string>& reasons, std::string_view part) {
-  return std::ranges::any_of(reasons, [&](const auto& reason) { return reason.contains(part); });
-}
 
 void expect_sealed(Stage& stage, NodeIndex node, std::size_t origins) {
   const std::size_t left = stage.view(node).applied.components().size();

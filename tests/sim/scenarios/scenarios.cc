@@ -402,8 +402,8 @@ void copied_directory(Stage& stage) {
     stage.set(copy, "of its copy", round);
   }
   const auto reasons = stage.view(n0).degraded_reasons();
-  stage.expect(std::ranges::any_of(reasons, [](const auto& r) { return r.contains("identity"); }),
-               "R1.2", "two processes have the identity of n1, and n0 does not say so");
+  stage.expect(contains_reason(reasons, "identity"), "R1.2",
+               "two processes have the identity of n1, and n0 does not say so");
   const NodeIndex late = stage.node();
   const NodeIndex narrow = stage.node([](replica::Config& config) { config.hold_bytes = 0; });
   stage.run(30 * second);

@@ -1,6 +1,7 @@
 // The functions from which scenarios are written, so that they read like a specification.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -64,5 +65,9 @@ class Stage {
  private:
   Cluster cluster_;
 };
+
+inline bool contains_reason(const std::vector<std::string>& reasons, std::string_view part) {
+  return std::ranges::any_of(reasons, [&](const auto& reason) { return reason.contains(part); });
+}
 
 }  // namespace starling::sim
