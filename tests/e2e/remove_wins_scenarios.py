@@ -16,14 +16,6 @@ def cells(node, key):
     return [cell["kind"] for cell in json.loads(node.kvctl("explain", key, "-o", "json").stdout)["cells"]]
 
 
-def mask(a, b, key, *elements):
-    """b adds the elements while a removes them."""
-    with cut_off(b):
-        b.ok("rwset-add", key, *elements)
-        a.ok("rwset-rem", key, *elements)
-    a.wait_converged()
-
-
 def scenario_kvctl_commands(lab):
     """kvctl writes and reads both types, also in a batch, and refuses keys of other types"""
     a = lab.node("a")
@@ -67,15 +59,18 @@ def scenario_tombstones_go_once_stable(lab):
 
 def scenario_copies_leave_masked_elements_out(lab):
     """export, import, backups, DUMP, COPY and RENAME keep type and TTL, and bring back no element that has lost"""
-    a, b = lab.cluster("a", "b")
+    a, b, c = lab.cluster("a", "b", "c")
+    c.kill()  # so that no checkpoint deletes the tombstones
     large = {f"{i:0100}" for i in range(15_000)}
     Client(a).ask(b"CRDT.RWADD", b"large", *(element.encode() for element in large))
     a.ok("rwset-add", "small", "in")
     a.ok("dwflag", "on", "on")
     ask(a, "EXPIRE small 10000")
-    for key in ("small", "large", "empty"):
-        mask(a, b, key, "out")
-    b.kill()  # so that the tombstones stay
+    with cut_off(b):
+        for key in ("small", "large", "empty"):
+            b.ok("rwset-add", key, "out")
+            a.ok("rwset-rem", key, "out")
+    a.wait_converged(absent=["c"])
     expected = {(0, "large"): ("rwset", large), (0, "small"): ("rwset", {"in"}), (0, "on"): ("dwflag", True)}
     check_equal(a.export(), expected, "the export")
     a.ok("export", lab.path / "export")
