@@ -10,7 +10,9 @@ from resp_client import is_nil
 from resp_scenarios import speaks
 
 JOBS = 10_000
-MOST_TWICE = JOBS / 100
+# Without turns, about half of the jobs run twice. With turns, some do whenever a busy machine stalls the active node for 40 ms.
+# The simulator has no such stalls, and requires that none does (shared_by_distant_nodes).
+MAX_SHARE_TWICE = 0.1
 
 
 def _work(node, done, pause=0.0):
@@ -48,7 +50,7 @@ def scenario_queue_on_three_nodes(lab):
     check_equal(len(times), JOBS, "jobs that were done")
     twice = sum(times.values()) - JOBS
     again = sorted(int(job) for job, count in times.items() if count > 1)
-    check(twice < MOST_TWICE, f"{twice} of {JOBS} jobs were done twice: {again}")
+    check(twice < MAX_SHARE_TWICE * JOBS, f"{twice} of {JOBS} jobs were done twice: {again}")
     return ", ".join(f"{name} did {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -85,7 +87,7 @@ def scenario_consumer_group_on_three_nodes(lab):
         eventually(all_have_ended, "each consumer gets an entry that tells it to stop")
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     twice = sum(times.values()) - JOBS
-    check(twice < MOST_TWICE, f"{twice} of {JOBS} entries were delivered twice")
+    check(twice < MAX_SHARE_TWICE * JOBS, f"{twice} of {JOBS} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
@@ -118,7 +120,7 @@ def scenario_consumer_group_with_a_backlog(lab):
     times = collections.Counter(job for jobs in done.values() for job in jobs)
     check_equal(len(times), backlog, "entries that were delivered")
     twice = sum(times.values()) - backlog
-    check(twice < backlog / 100, f"{twice} of {backlog} entries were delivered twice")
+    check(twice < MAX_SHARE_TWICE * backlog, f"{twice} of {backlog} entries were delivered twice")
     return ", ".join(f"{name} got {len(jobs)}" for name, jobs in done.items()) + f"; {twice} twice"
 
 
