@@ -20,6 +20,12 @@ def login_for_backups(lab, node):
     return "--user", "backup", "--password-file", str(lab.path / "password")
 
 
+def repair(node):
+    syncs = node.metrics()["starling_state_syncs_total"]
+    node.ok("repair", "--from", "b")
+    eventually(lambda: node.metrics()["starling_state_syncs_total"] > syncs and node.is_ready(), "the node is repaired")
+
+
 def scenario_lost_key_spares_copies(lab):
     """a node that has lost a key deletes it neither at its hub, nor at a reader of the feed, nor in its backups"""
     edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
@@ -124,8 +130,7 @@ def scenario_repair_during_backup(lab):
         eventually(lambda: len(list(backups.iterdir())) > 1, "the backup has begun")
         backup.send_signal(signal.SIGSTOP)
         try:
-            a.ok("repair", "--from", "b")
-            eventually(lambda: a.metrics()["starling_state_syncs_total"] == 1, "a is repaired")
+            repair(a)
         finally:
             backup.send_signal(signal.SIGCONT)
         check_contains(backup.communicate()[1], "has found corrupt data", "the error of the backup")
@@ -250,12 +255,6 @@ def interrupting_relay(node, interrupt):
     return relay(node.doors["client"], pass_on)
 
 
-def repair(node):
-    syncs = node.metrics()["starling_state_syncs_total"]
-    node.ok("repair", "--from", "b")
-    eventually(lambda: node.metrics()["starling_state_syncs_total"] > syncs and node.is_ready(), "the node is repaired")
-
-
 def scenario_repair_during_load(lab):
     """a restore, an import and the full copy of --follow fail if their node is repaired meanwhile, which can double a lost counter"""
     a, _ = lab.cluster("a", "b")
@@ -297,7 +296,7 @@ def scenario_repair_and_restart_during_load(lab):
         check_equal(done.returncode, 0, "its exit code")
 
 
-def scenario_node_is_down_at_start_of_import(lab):
+def scenario_no_overview_at_start_of_import(lab):
     """an import that could not ask its node before the first write warns"""
     node = lab.node("sole")
     lines = str(lab.path / "good.ndjson")

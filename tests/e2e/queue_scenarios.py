@@ -11,7 +11,7 @@ from resp_scenarios import speaks
 
 JOBS = 10_000
 # Without turns, about half of the jobs run twice. With turns, some do whenever a busy machine stalls the active node for 40 ms.
-# The simulator has no such stalls, and requires that none does (shared_by_distant_nodes).
+# The simulator has no such stalls, and allows no such job of a list (shared_by_distant_nodes).
 MAX_SHARE_TWICE = 0.1
 
 
