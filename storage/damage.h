@@ -36,7 +36,7 @@ class DamageNotes {
         std::ranges::find(damage_.rows, row) == damage_.rows.end()) {
       damage_.rows.emplace_back(row);
     }
-    findings_ += any_.exchange(true) ? 0 : 1;
+    any_ = true;
   }
   // Call this when the state was replaced, or when a read of all rows found it intact.
   void clear() {
@@ -45,8 +45,6 @@ class DamageNotes {
     any_ = false;
   }
   [[nodiscard]] bool any() const { return any_; }
-  // How often an intact state was found corrupt. `clear` keeps this number.
-  [[nodiscard]] std::uint64_t findings() const { return findings_; }
   [[nodiscard]] Damage all() const {
     const std::lock_guard lock(mutex_);
     return damage_;
@@ -54,7 +52,6 @@ class DamageNotes {
 
  private:
   std::atomic<bool> any_ = false;
-  std::atomic<std::uint64_t> findings_ = 0;
   mutable std::mutex mutex_;
   Damage damage_;
 };

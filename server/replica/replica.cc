@@ -219,7 +219,7 @@ void Replica::Impl::release_state(Now now) {
 void Replica::Impl::transfer_state(Effects& effects, Now now) {
   snapshot_sender_.run(group_->memtable().garbage(), now);
   seal_check_.run(now);
-  damage_.update(effects);
+  damage_.update(effects, now);
   transfer_.run(runner_.in_turns(), effects, now);
 }
 

@@ -198,7 +198,7 @@ std::string Replica::Impl::overview(Now now) const {
   json.key("ready_for_writes").value(view.ready && view.not_ready.empty());
   json.key("epoch").value(view.origin.epoch);
   json.key("corrupt").value(view.has_damaged_data);
-  json.key("corruptions").value(store_.known_damage().findings());
+  json.key("corrupt_at_ms").value(damage_.found_ms());
   if (view.shard) {
     json.key("shard").begin_object();
     json.key("name").value(view.shard->claim.name);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "crdt/cell_key.h"
+#include "crdt/varint.h"
 #include "server/replica/base/facts.h"
 
 namespace starling::replica {
@@ -18,10 +19,15 @@ std::string damaged_object(std::string_view row) {
   return object ? "\"" + std::string(object->key) + "\"" : std::string();
 }
 
+std::uint64_t stored_time(const Store& store) {
+  const std::string bytes = store.get_fact(fact_damage_time).value_or(std::nullopt).value_or("");
+  return ByteReader(bytes).be<std::uint64_t>();
+}
+
 }  // namespace
 
 StateDamage::StateDamage(const Store& store, PendingEffects& pending, bool noted)
-    : store_(store), pending_(pending), noted_(noted) {
+    : store_(store), pending_(pending), noted_(noted), found_ms_(stored_time(store)) {
   if (noted_) {
     pending_.report(Severity::error, text_with_keys() + "; an earlier start has found this");
   }
@@ -47,7 +53,7 @@ std::string StateDamage::text_with_keys() const {
   return text + ": " + damage.message;
 }
 
-void StateDamage::update(Effects& effects) {
+void StateDamage::update(Effects& effects, Now now) {
   if (noted_ == store_.known_damage().any()) {
     if (noted_ && !has_logged_keys_ && !store_.known_damage().all().rows.empty()) {
       has_logged_keys_ = true;  // the first read that failed was not that of a key
@@ -60,6 +66,9 @@ void StateDamage::update(Effects& effects) {
   effects.facts.push_back(
       {std::string(fact_damage), noted_ ? store_.known_damage().all().message : ""});
   if (noted_) {
+    found_ms_ = std::max(now.unix_ms, found_ms_ + 1);  // the clock may have gone back
+    effects.facts.push_back({std::string(fact_damage_time), {}});
+    put_be(effects.facts.back().value, found_ms_);
     pending_.report(Severity::error, text_with_keys());
   }
 }

@@ -26,6 +26,12 @@ def repair(node):
     eventually(lambda: node.metrics()["starling_state_syncs_total"] > syncs and node.is_ready(), "the node is repaired")
 
 
+def restart(node):
+    node.stop()
+    node.start()
+    eventually(node.is_ready, "the node is ready again")
+
+
 def scenario_lost_key_spares_copies(lab):
     """a node that has lost a key deletes it neither at its hub, nor at a reader of the feed, nor in its backups"""
     edge, hub = lab.node("edge", "--feed-retention", "1h"), lab.node("hub")
@@ -275,7 +281,7 @@ def scenario_repair_during_load(lab):
 
 
 def scenario_repair_and_restart_during_load(lab):
-    """a restore and an import warn if their node restarts meanwhile, because it no longer knows of its repair"""
+    """a restore and an import fail also if their node restarts after its repair"""
     a, _ = lab.cluster("a", "b")
     loads = [("restore", str(lab.path / "good.backup")), ("import", str(lab.path / "good.ndjson"))]
     a.ok("set", "marker", "1")
@@ -284,16 +290,51 @@ def scenario_repair_and_restart_during_load(lab):
 
     def repair_and_restart():
         repair(a)
-        a.stop()
-        a.start()
+        restart(a)
 
     for load in loads:
-        check("warning" not in a.kvctl(*load).stderr, f"an undisturbed {load[0]} does not warn")
         a.wait_converged()
         with interrupting_relay(a, repair_and_restart) as address:
             done = run_kvctl("-n", address, "--timeout", "60s", *load)
-        check_contains(done.stderr, "warning: the node a has restarted", f"the notes of the {load[0]}")
-        check_equal(done.returncode, 0, "its exit code")
+        check_contains(done.stderr, "has found corrupt data meanwhile", f"the error of the {load[0]}")
+        check_equal(done.returncode, 7, "its exit code")
+
+
+def scenario_restart_during_load(lab):
+    """an import warns of a restart of its node only if the node may have evicted keys"""
+    lines = str(lab.path / "good.ndjson")
+    for node, warns in (lab.node("plain"), False), (lab.node("cache", "--max-data", "64MiB"), True):
+        node.ok("set", "marker", "1")
+        node.ok("export", lines)
+        with interrupting_relay(node, lambda: restart(node)) as address:
+            done = run_kvctl("-n", address, "--timeout", "60s", "import", lines)
+        check_equal((done.returncode, "warning" in done.stderr), (0, warns), f"the exit code and the warning in {done.stderr!r}")
+
+
+def scenario_repair_before_resumed_load(lab):
+    """each load that may resume an interrupted one warns of a recent repair, also after a restart of the node"""
+    a, _ = lab.cluster("a", "b")
+    backup, lines = str(lab.path / "good.backup"), str(lab.path / "good.ndjson")
+    a.ok("set", "key", "1")
+    a.ok("backup", backup)
+    a.ok("export", lines)
+    with source() as redis:
+        client(redis.address).set("key", 1)
+        live = ("import", "--from-redis", redis.address)
+        follow = (*live, "--follow", "--until-caught-up")
+        resuming = [("restore", backup), ("import", lines, "--session", "s"), (*live, "--journal", str(lab.path / "journal")), follow]
+        replacing = [("restore", backup, "--replace"), ("import", lines), live, (*follow, "--fresh")]
+
+        def loads_that_warn():
+            runs = {load: a.kvctl(*load) for load in resuming + replacing}
+            check_equal([run.stderr for run in runs.values() if run.returncode != 0], [], "the errors")
+            return [load for load, run in runs.items() if "warning: the node a found corrupt data at 20" in run.stderr]
+
+        check_equal(loads_that_warn(), [], "the warnings before the repair")
+        a.wait_converged()
+        repair(a)
+        restart(a)
+        check_equal(loads_that_warn(), resuming, "the warnings after it")
 
 
 def scenario_no_overview_at_start_of_import(lab):
@@ -312,7 +353,7 @@ def scenario_no_overview_at_start_of_import(lab):
 
     with relay(node.doors["client"], drop_overviews) as address:
         done = run_kvctl("-n", address, "--timeout", "1s", "import", lines)
-    check_contains(done.stderr, f"the node at {address} has restarted or did not answer", "the warning")
+    check_contains(done.stderr, f"the node at {address} did not answer", "the warning")
     check_equal((done.returncode, node.ok("get", "marker")), (0, "1"), "the exit code, and the key")
 
 

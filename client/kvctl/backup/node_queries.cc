@@ -64,7 +64,7 @@ Result<NodeFacts> ask_facts(NodeQueries& node) {
     facts.slots = view.shard->slots.text();
   }
   facts.is_corrupt = view.is_corrupt;
-  facts.corruptions = view.corruptions;
+  facts.corrupt_at_ms = view.corrupt_at_ms;
   facts.shard = view.shard ? view.shard->name : "";
   return facts;
 }

@@ -67,11 +67,11 @@ struct NodeFacts {
   std::string unreachable_members;  // "b, c": the node cannot reach these
   // The least number of operations that the node lacks while it takes no writes; else 0.
   std::int64_t stuck_ops = 0;
-  bool is_corrupt = false;       // the node has found corrupt data, or awaits a repair
-  std::int64_t corruptions = 0;  // since its start, including repaired ones
-  std::string predecessors{};    // as in Index
-  std::string slots{};           // likewise
-  std::string shard{};           // its name
+  bool is_corrupt = false;         // the node has found corrupt data, or awaits a repair
+  std::int64_t corrupt_at_ms = 0;  // when it last found corruption, even if it is repaired
+  std::string predecessors{};      // as in Index
+  std::string slots{};             // likewise
+  std::string shard{};             // its name
   std::vector<NodeMember> members{};
 };
 // Fails only if no node answers.

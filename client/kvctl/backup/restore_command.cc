@@ -468,7 +468,9 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
     return found;
   };
   std::optional<cli::Failure> failure;
-  cli::LoadCheck check("restore", cli::LoadCheck::Evictions::fail);
+  cli::LoadCheck check({.command = "restore",
+                        .retry = "restore again with --replace",
+                        .may_resume = !call.has("--replace")});
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.check_cluster(any_has_keys, find_change);
     failure = failure ? failure : check.watch(run.session());
@@ -482,7 +484,7 @@ std::optional<cli::Failure> restore_shards(cli::Shards& shards, const cli::Invoc
   }
   // Before the restored users can take away the permission to ask.
   if (!failure && !call.has("--dry-run")) {
-    late = check.finish("restore again with --replace");
+    late = check.finish();
   }
   for (RestoreRun& run : runs) {
     failure = failure ? failure : run.restore_cluster_data();

@@ -313,7 +313,7 @@ std::expected<Index, cli::Failure> finish_backup(cli::Session& session, const No
   if (!ends) {
     return std::unexpected(failure_of(ends.error(), "backup", session));
   }
-  if (!before.is_corrupt && (facts->is_corrupt || facts->corruptions > before.corruptions)) {
+  if (!before.is_corrupt && (facts->is_corrupt || facts->corrupt_at_ms > before.corrupt_at_ms)) {
     return std::unexpected(corrupt_node(session, "backup"));
   }
   index.ends = std::move(*ends);

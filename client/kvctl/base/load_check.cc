@@ -1,14 +1,21 @@
 #include "client/kvctl/base/load_check.h"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+#include <ctime>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "client/kvctl/base/node_answers.h"
 
 namespace starling::cli {
 namespace {
+
+using std::chrono::system_clock;
+
+constexpr std::chrono::days recent(7);  // as long as a node keeps the resume point of --follow
 
 // Uses a new connection, because the node may have restarted since the last call.
 Result<StatusView> current_overview(const Globals& globals) {
@@ -54,33 +61,50 @@ Failure corrupt_target(std::string_view command, std::string_view node) {
 
 std::optional<Failure> LoadCheck::watch(const Session& shard) {
   shards_.push_back({shard.globals(), current_overview(shard.globals())});
-  const Result<StatusView>& before = shards_.back().before;
-  return before && before->is_corrupt ? std::optional(corrupt_target(command_, before->name))
-                                      : std::nullopt;
+  const Result<StatusView>& node = shards_.back().before;
+  if (!node) {
+    return std::nullopt;
+  }
+  if (node->is_corrupt) {
+    return corrupt_target(options_.command, node->name);
+  }
+  const std::time_t found = node->corrupt_at_ms / 1000;
+  if (options_.may_resume && found > system_clock::to_time_t(system_clock::now() - recent)) {
+    warn(shard.globals(),
+         fmt::format("the node {} found corrupt data at {:%FT%TZ}, which can double "
+                     "counters and lists. If this run resumes one from before that",
+                     node->name, fmt::gmtime(found)));
+  }
+  return std::nullopt;
 }
 
-std::optional<Failure> LoadCheck::finish(std::string_view retry) const {
+std::optional<Failure> LoadCheck::finish() const {
   std::int64_t evicted = 0;
   for (const auto& [globals, before] : shards_) {
     const auto now = current_overview(globals);
     const bool is_same_node = now && before && now->node == before->node;
-    if (now && (now->is_corrupt || (is_same_node && now->corruptions > before->corruptions))) {
-      return late_corruption(command_, now->name, retry);
+    if (now && (now->is_corrupt || (is_same_node && now->corrupt_at_ms > before->corrupt_at_ms))) {
+      return late_corruption(options_.command, now->name, options_.retry);
     }
-    if (is_same_node && before->evicted_keys >= 0) {
+    if (!is_same_node) {
+      warn(globals,
+           fmt::format("the node {} did not answer. If it has repaired corrupt data{} meanwhile",
+                       before ? before->name : "at " + Session(globals).where(),
+                       options_.ignores_evictions ? "" : " or evicted keys"));
+    } else if (before->evicted_keys >= 0 && !options_.ignores_evictions) {
       evicted += std::max<std::int64_t>(now->evicted_keys - before->evicted_keys, 0);
-    }
-    if (!is_same_node || now->epoch != before->epoch) {
-      print_note(globals, command_,
-                 fmt::format("warning: the node {} has restarted or did not answer. If it has "
-                             "repaired corrupt data{} meanwhile, {}",
-                             before ? before->name : "at " + Session(globals).where(),
-                             evictions_ == Evictions::fail ? " or evicted keys" : "", retry));
+      if (now->epoch != before->epoch) {  // each process counts its evictions from 0
+        warn(globals,
+             fmt::format("the node {} has restarted. If it has evicted keys meanwhile", now->name));
+      }
     }
   }
-  return evicted > 0 && evictions_ == Evictions::fail
-             ? std::optional(eviction(command_, evicted, retry))
-             : std::nullopt;
+  return evicted > 0 ? std::optional(eviction(options_.command, evicted, options_.retry))
+                     : std::nullopt;
+}
+
+void LoadCheck::warn(const Globals& globals, std::string_view doubt) const {
+  print_note(globals, options_.command, fmt::format("warning: {}, {}", doubt, options_.retry));
 }
 
 }  // namespace starling::cli

@@ -1,7 +1,6 @@
 // Tells whether a restore or an import has met corruption or evictions at its target.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <vector>
@@ -18,18 +17,22 @@ namespace starling::cli {
 // Compares the overview of one node of each shard before and after the writes.
 class LoadCheck {
  public:
-  enum class Evictions : std::uint8_t { fail, ignore };
+  // The texts are literals.
+  struct Options {
+    std::string_view command;  // "restore" or "import"
+    std::string_view retry;    // how to load everything again
+    bool may_resume = false;   // the load keeps what an interrupted run has written
+    bool ignores_evictions = false;
+  };
 
-  // `command` is a literal: "restore" or "import".
-  LoadCheck(std::string_view command, Evictions evictions)
-      : command_(command), evictions_(evictions) {}
+  explicit LoadCheck(const Options& options) : options_(options) {}
 
   // Call it before the first write to the shard of this direct session. Refuses a corrupt node.
+  // An interrupted run makes no check, so a load that may resume warns of a recent repair.
   [[nodiscard]] std::optional<Failure> watch(const Session& shard);
 
-  // Call it after the last write. It prints a warning for a node that has restarted or does not
-  // answer, because only a running process has the counts. `retry`: how to run the command again.
-  [[nodiscard]] std::optional<Failure> finish(std::string_view retry) const;
+  // Call it after the last write. It warns of what it cannot rule out.
+  [[nodiscard]] std::optional<Failure> finish() const;
 
  private:
   struct Watched {
@@ -37,8 +40,9 @@ class LoadCheck {
     Result<StatusView> before;
   };
 
-  std::string_view command_;
-  Evictions evictions_;
+  void warn(const Globals& globals, std::string_view doubt) const;
+
+  Options options_;
   std::vector<Watched> shards_;
 };
 

@@ -260,7 +260,7 @@ Expected<StatusView> parse_status(std::string_view json) {
   view.disk_low = truth(document, "disk_low");
   view.is_corrupt = truth(document, "corrupt");
   view.epoch = number(document, "epoch", 0);
-  view.corruptions = number(document, "corruptions", 0);
+  view.corrupt_at_ms = number(document, "corrupt_at_ms", 0);
   view.disk_free_bytes = number(document, "disk_free_bytes", -1);
   view.disk_total_bytes = number(document, "disk_total_bytes", -1);
   add_membership_news(document, view);

@@ -102,11 +102,11 @@ struct StatusView {
   std::vector<std::string> predecessors;  // node ids
   std::optional<StrongView> strong;       // empty if the cluster has no voters
   std::optional<ShardView> shard;
-  std::optional<bool> has_join;  // --join names another node; a node before 0.4.0 does not tell
-  bool disk_low = false;         // writes are refused before another tenth of the disk is used
-  bool is_corrupt = false;       // the stored data; only in an overview
-  std::int64_t corruptions = 0;  // found since the node started; likewise
-  std::int64_t epoch = 0;        // grows with each start of the node; likewise
+  std::optional<bool> has_join;    // --join names another node; a node before 0.4.0 does not tell
+  bool disk_low = false;           // writes are refused before another tenth of the disk is used
+  bool is_corrupt = false;         // the stored data; only in an overview
+  std::int64_t corrupt_at_ms = 0;  // when the node last found corruption, or 0; likewise
+  std::int64_t epoch = 0;          // grows with each start of the node; likewise
   std::int64_t disk_free_bytes = -1;  // -1: the node does not tell
   std::int64_t disk_total_bytes = -1;
   // Sentences about two other members without a link, and about the removals of the last week.

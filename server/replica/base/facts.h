@@ -26,6 +26,7 @@ inline constexpr std::string_view fact_slot_map = "slots";             // see Sl
 inline constexpr std::string_view fact_backup = "backup";              // see LastBackup
 // Describes the damage of the state; empty if there is none.
 inline constexpr std::string_view fact_damage = "damage";
-inline constexpr std::string_view fact_verify = "verify";  // see LastVerify
+inline constexpr std::string_view fact_damage_time = "damage_time";  // see StateDamage::found_ms
+inline constexpr std::string_view fact_verify = "verify";            // see LastVerify
 
 }  // namespace starling::replica

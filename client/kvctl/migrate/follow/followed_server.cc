@@ -264,7 +264,8 @@ Applied FollowedServer::load_copy(bool is_late) {
   own.ids.push_back(replica_->stream());
   TRY(erase_resume_points(context_.session, own, context_.options.selection));
   warn_of_absent_members(context_.session);
-  LoadCheck check("import", LoadCheck::Evictions::ignore);
+  LoadCheck check(
+      {.command = "import", .retry = "import again with --fresh", .ignores_evictions = true});
   for (const Shard& shard : *context_.options.shards) {
     if (auto refusal = check.watch(shard.session)) {
       return std::unexpected(std::move(*refusal));
@@ -286,7 +287,7 @@ Applied FollowedServer::load_copy(bool is_late) {
   if (!loaded) {
     return std::unexpected(context_.is_stopped() ? stopped() : unreachable(loaded.error()));
   }
-  if (auto failure = check.finish("import again with --fresh")) {
+  if (auto failure = check.finish()) {
     return std::unexpected(std::move(*failure));
   }
   db_ = loaded->stream_db;

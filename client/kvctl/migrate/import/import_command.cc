@@ -284,14 +284,26 @@ int import_text(Session& session, const Invocation& call, const std::string& pat
   return import_records(session, std::move(*options), exported_lines(source, globals.db), source);
 }
 
+LoadCheck::Options check_options(const Invocation& call) {
+  if (call.has("--follow")) {
+    return {.command = "import",
+            .retry = "import again with --fresh",
+            .may_resume = !call.has("--fresh"),
+            .ignores_evictions = !call.has("--until-caught-up")};  // it may feed a cache
+  }
+  const bool may_resume = call.has("--journal") || call.has("--session");
+  return {.command = "import",
+          .retry = may_resume ? "import again with a new --journal or --session" : "import again",
+          .may_resume = may_resume};
+}
+
 // Runs an import unless a node is corrupt. It fails if a node finds corruption or evicts keys
-// meanwhile. An endless --follow may feed a cache, so it ignores evictions.
+// meanwhile.
 int import_with_checks(Session& session, const Invocation& call, const std::function<int()>& load) {
   if (call.has("--dry-run")) {
     return load();
   }
-  const bool is_endless = call.has("--follow") && !call.has("--until-caught-up");
-  LoadCheck check("import", is_endless ? LoadCheck::Evictions::ignore : LoadCheck::Evictions::fail);
+  LoadCheck check(check_options(call));
   for (const Shard& shard : all_shards(session).value_or(single_shard(session))) {
     if (const auto refusal = check.watch(shard.session)) {
       return fail(session.globals(), *refusal);
@@ -301,11 +313,7 @@ int import_with_checks(Session& session, const Invocation& call, const std::func
   if (exit != exit_ok && exit != exit_refused) {
     return exit;
   }
-  const bool resumes = call.has("--journal") || call.has("--session");
-  const std::string_view retry = call.has("--follow") ? "import again with --fresh"
-                                 : resumes ? "import again with a new --journal or --session"
-                                           : "import again";
-  const auto failure = check.finish(retry);
+  const auto failure = check.finish();
   return failure ? fail(session.globals(), *failure) : exit;
 }
 
