@@ -161,6 +161,38 @@ def scenario_no_load_at_corrupt_node(lab):
     check_equal(a.ok("get", "victim"), "100", "the counter")
 
 
+def scenario_restore_finds_lost_counter(lab):
+    """a restore is the first to miss a counter, and does not double it at the other member"""
+    a, b = lab.cluster("a", "b")
+    backup = str(lab.path / "good.backup")
+    a.ok("redis", "HSET", "hash", *(word for i in range(3000) for word in (f"field{i}", "1")))
+    a.ok("redis", "HINCRBY", "hash", "victim", "100")
+    a.wait_converged()
+    a.ok("backup", backup)
+    b.stop()  # so that no repair comes first
+    restart_without_row(a, b"victim")
+    eventually(a.is_ready, "the start does not find the loss")
+    check_contains(a.fails(7, "restore", backup), "a has found corrupt data", "the refusal")
+    b.start()
+    eventually(a.is_ready, "a has repaired itself")
+    check_equal([node.ok("redis", "HGET", "hash", "victim") for node in (a, b)], ["100"] * 2, "the counter")
+
+
+def scenario_write_keeps_evidence_of_loss(lab):
+    """a write to a collection that has lost an item makes the node corrupt, so no backup is displaced"""
+    for size in 200, 3000:
+        node, backups = lab.node(f"of{size}"), str(lab.path / str(size))
+        node.ok("redis", "SADD", "set", "victim", *(f"member{i}" for i in range(size)))
+        node.ok("backup", backups)
+        restart_without_row(node, b"victim")
+        eventually(node.is_ready, "the start does not find the loss")
+        node.ok("redis", "SADD", "set", "new")
+        node.digest()
+        eventually(lambda: not node.is_ready(), "the checkpoint has found the loss")
+        check_equal(node.kvctl("verify").returncode, 6, "verify")
+        check_contains(node.fails(1, "backup", backups, "--keep", "1", "--full"), "has found corrupt data", "the backup")
+
+
 def scenario_copies_find_lost_item(lab):
     """a backup or an export is the first to miss an item, of a collection that fills one page or several"""
     for size in 3000, 100_000:

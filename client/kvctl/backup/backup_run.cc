@@ -14,7 +14,6 @@
 #include "client/kvctl/backup/pruning.h"
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/json.h"
-#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "common/try.h"
@@ -49,19 +48,6 @@ bool displaces_backup(const BackupOrder& order) {
          (order.to_directory || std::filesystem::exists(order.target, ignored));
 }
 
-// A backup of records counts keys and items as it reads them. A copy of files decodes nothing.
-Result<void> await_check_of_files(cli::Session& session, const BackupOrder& order) {
-  if (order.content != Content::files || !displaces_backup(order)) {
-    return {};
-  }
-  const auto explain = [&] {
-    cli::print_note(session.globals(), "backup",
-                    "waiting for the node to check its data; it does that once after each start");
-  };
-  return cli::await_self_check(session.client(),
-                               {.call = backup_call_options(session), .on_late = explain});
-}
-
 // A frozen or corrupt state must not push out the good backups.
 std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const BackupOrder& order,
                                                      std::string_view command) {
@@ -76,7 +62,9 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const
     }
     return std::unexpected(std::move(failure));
   }
-  const auto checked = await_check_of_files(session, order);
+  // A backup of records counts keys and items as it reads them. A copy of files decodes nothing.
+  const bool needs_check = order.content == Content::files && displaces_backup(order);
+  const auto checked = needs_check ? await_node_check(session, command) : Result<void>();
   auto facts = ask_facts(node);
   if (facts && facts->is_corrupt && displaces_backup(order)) {
     return std::unexpected(corrupt_node(session, command));

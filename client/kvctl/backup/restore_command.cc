@@ -117,12 +117,15 @@ class RestoreRun {
 
   std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys,
                                             const ClusterData::FindChange& find_change) {
+    // The item that somebody misses may be a row that only this node has lost.
+    const auto checked = await_node_check(session_, "restore");
     const auto facts = ask_facts(loader_.node());
-    if (!facts) {
-      return failure_of(facts.error(), "restore", session_, loader_.node().is_greeted());
-    }
-    if (facts->is_corrupt) {  // a LoadCheck only warns if it gets no answer
+    if (facts && facts->is_corrupt) {
       return cli::corrupt_target("restore", facts->name);
+    }
+    if (!facts || !checked) {
+      return failure_of(facts ? checked.error() : facts.error(), "restore", session_,
+                        loader_.node().is_greeted());
     }
     if (!facts->unreachable_members.empty()) {
       note(

@@ -42,7 +42,7 @@ class CheckpointRun {
         gc_(base_, meta.row.stable, rows_),
         objects_(writer, rows_, &base_.snapshot(), base_.origins(),
                  {store.key_row_bytes(), meta.index_passed_ms}),
-        derived_(base_, rows_, objects_),
+        derived_(base_, rows_, objects_, store.known_damage()),
         cells_(objects_, base_, gc_),
         sweep_(base_, cells_, gc_, derived_, done),
         conflicts_(meta.conflict_limits) {
@@ -183,7 +183,9 @@ class CheckpointRun {
                                           : positions_.emplace_back(cell.subkey.text()).view();
       whole_.push_back({cell.kind(), cell.place(), subkey, cell.bytes, cell.state.marks != 0});
     }
-    return cells_.write_whole(frozen.prefix, frozen.changes.shape.get(), whole_, count_cells(cells),
+    const Counts counts =
+        TRY(has_new_counts ? derived_.checked(frozen, count_cells(cells)) : count_cells(cells));
+    return cells_.write_whole(frozen.prefix, frozen.changes.shape.get(), whole_, counts,
                               has_new_counts && !mutant("new_counts_forgotten"));
   }
 

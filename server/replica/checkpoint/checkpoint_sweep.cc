@@ -33,6 +33,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
   const bool counts_anew = derived_.counts_keys_anew(object.db);
   bool existed = false;
   bool exists = false;
+  std::int64_t stored_totals = 0;
   const auto sweep_cell = [&](const MergedCell& cell) -> StoreResult<MemTable::Walk> {
     existed = existed || (!counts_anew && cell.stored && is_visible(cell.name, *cell.stored));
     const auto value = base_.joined(object, cell);
@@ -41,6 +42,9 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
       return MemTable::Walk::on;
     }
     const CellKind kind = cell.name->kind();
+    stored_totals +=
+        is_totals(kind) && has_twin(kind) && cell.stored && is_visible(cell.name, *cell.stored) ? 1
+                                                                                                : 0;
     const bool needs_index = derived_.anew() && is_deadline(kind);
     if (cell.stored ? cell.change || needs_index || is_empty(*value) ||
                           encode_stored(kind, *value, base_.origins()) != *cell.stored
@@ -58,7 +62,7 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
   if (exists || !mutant("swept_still_counted")) {
     derived_.follow_key(object.db, existed, exists);
   }
-  const auto new_counts = TRY(derived_.if_changed(prefix, counts));
+  const auto new_counts = TRY(derived_.if_changed(prefix, counts, stored_totals));
   TRY(cells_.end(new_counts));
   return {};
 }

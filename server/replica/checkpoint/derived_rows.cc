@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "common/try.h"
+#include "crdt/mutants.h"
 #include "server/replica/base/forward_reads.h"
 #include "server/replica/base/row_keys.h"
+#include "server/replica/checkpoint/pages/state_check.h"
 #include "server/replica/memtable/deadlines.h"
 
 namespace starling::replica {
@@ -78,8 +80,6 @@ StoreResult<std::int64_t> DerivedRows::keys_at_w(std::uint8_t db) {
 
 // ---------------------------------------------------------------- items
 
-// Count at the checkpoint = count at W + change by the frozen cells. All registers come before the
-// totals, so a register meets its twin as it was, and totals meet theirs as it is now.
 StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& frozen) {
   auto next = frozen.cells.begin();
   while (next != DirtyCells::end() && !(*next).may_change_counts()) {
@@ -90,15 +90,43 @@ StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& 
   }
   if (const Cells& cells = frozen.changes.cells;
       cells.has_directory() && cells.directory().counts) {
-    return cells.directory().counts;
+    return checked(frozen, *cells.directory().counts);
   }
   const auto at_w =
       TRY(frozen.changes.existed == Presence::absent ? Counts() : counts_at_w(frozen.prefix));
+  const auto counts = TRY(after_changes(frozen, at_w));
+  return counts == at_w ? std::nullopt : std::optional(counts);
+}
+
+StoreResult<Counts> DerivedRows::checked(const FrozenObject& frozen, const Counts& in_memory) {
+  const StoredShape::Form form = frozen.changes.shape.get().form;
+  if (form == StoredShape::Form::no_rows || form == StoredShape::Form::key_row ||
+      frozen.changes.existed == Presence::absent || mutant("write_hides_lost_row")) {
+    return in_memory;
+  }
+  const auto at_w = stored_counts(base_.snapshot(), frozen.prefix);
+  auto counts = !at_w   ? std::unexpected(at_w.error())
+                : *at_w ? after_changes(frozen, **at_w)
+                        : in_memory;
+  if (counts ? *counts != in_memory : counts.error().code == StoreError::Code::corruption) {
+    damage_.note(frozen.prefix, counts ? StateCheck::missing_items : counts.error().message);
+    return counts.value_or(in_memory);  // a corrupt block must not stop the checkpoint
+  }
+  return counts;
+}
+
+// All registers come before the totals, so a register meets its twin as it was, and totals meet
+// theirs as it is now.
+StoreResult<Counts> DerivedRows::after_changes(const FrozenObject& frozen,
+                                               const Counts& at_w) const {
   Counts counts = at_w;
-  for (; next != DirtyCells::end(); ++next) {
-    const CellName name = (*next).name();
-    const auto before = was(frozen, name, *next, at_w);
-    const auto after = before ? now(frozen, name, *next, at_w) : before;
+  for (const CellView cell : frozen.cells) {
+    if (!cell.may_change_counts()) {
+      continue;
+    }
+    const CellName name = cell.name();
+    const auto before = was(frozen, name, cell, at_w);
+    const auto after = before ? now(frozen, name, cell, at_w) : before;
     auto twin = after;
     if (after && *before != *after && has_twin(name.kind())) {
       const CellName other = twin_of(name);
@@ -110,7 +138,7 @@ StoreResult<std::optional<Counts>> DerivedRows::count_items(const FrozenObject& 
     }
     counts.add(name.kind(), change_of(*before, *after), *twin == Presence::present);
   }
-  return counts == at_w ? std::nullopt : std::optional(counts);
+  return counts;
 }
 
 // Reads the stored cell, unless the main thread or the counts tell.
@@ -153,8 +181,13 @@ StoreResult<Counts> DerivedRows::counts_at_w(const std::string& prefix) {
 }
 
 StoreResult<std::optional<Counts>> DerivedRows::if_changed(const std::string& prefix,
-                                                           const Counts& counts) {
+                                                           const Counts& counts,
+                                                           std::int64_t stored_totals) {
   const auto before = TRY(anew_ ? StoreResult<Counts>{} : counts_at_w(prefix));
+  if (stored_totals < before.field_totals + before.member_totals &&
+      !mutant("delete_hides_lost_row")) {
+    damage_.note(prefix, StateCheck::missing_items);
+  }
   return before != counts ? std::optional(counts) : std::nullopt;
 }
 

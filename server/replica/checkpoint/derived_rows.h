@@ -33,8 +33,8 @@ struct FrozenObject {
 // Runs on: checkpoint thread. Objects come in the order of their rows.
 class DerivedRows {
  public:
-  DerivedRows(const StoredBase& base, OwnRows& rows, ObjectWriter& objects)
-      : base_(base), rows_(rows), objects_(objects) {}
+  DerivedRows(const StoredBase& base, OwnRows& rows, ObjectWriter& objects, DamageNotes& damage)
+      : base_(base), rows_(rows), objects_(objects), damage_(damage) {}
   // Reads the version of the derived rows on disk.
   [[nodiscard]] StoreResult<void> begin();
   [[nodiscard]] bool anew() const { return anew_; }
@@ -47,19 +47,27 @@ class DerivedRows {
   // the writer has begun it, and returns its counts if they may have changed.
   [[nodiscard]] StoreResult<void> count_key(const FrozenObject& frozen);
   [[nodiscard]] StoreResult<std::optional<Counts>> count_items(const FrozenObject& frozen);
+  // The counts to store for an object with changed items whose counts the main thread knows. It may
+  // have counted the rows that it has read, and would then hide the loss of one. So the stored
+  // counts and the changes decide, and a difference is noted as damage.
+  [[nodiscard]] StoreResult<Counts> checked(const FrozenObject& frozen, const Counts& in_memory);
   // Updates the number of keys for one key.
   void follow_key(std::uint8_t db, bool existed, bool exists) {
     key_change_[db] += (exists ? 1 : 0) - (existed ? 1 : 0);
   }
-  // The same result for the counts of an object that was read as a whole.
+  // The counts of an object that was read as a whole, if they have changed. `stored_totals`: its
+  // fields and members with totals on disk. A delete misses those that are lost, so that is damage.
   [[nodiscard]] StoreResult<std::optional<Counts>> if_changed(const std::string& prefix,
-                                                              const Counts& counts);
+                                                              const Counts& counts,
+                                                              std::int64_t stored_totals);
 
   // Call this after the last object.
   [[nodiscard]] StoreResult<void> finish();
 
  private:
   [[nodiscard]] StoreResult<std::int64_t> keys_at_w(std::uint8_t db);
+  [[nodiscard]] StoreResult<Counts> after_changes(const FrozenObject& frozen,
+                                                  const Counts& at_w) const;
   [[nodiscard]] StoreResult<Presence> was(const FrozenObject& frozen, const CellName& name,
                                           const std::optional<CellView>& change,
                                           const Counts& at_w) const;
@@ -72,6 +80,7 @@ class DerivedRows {
   const StoredBase& base_;
   OwnRows& rows_;
   ObjectWriter& objects_;
+  DamageNotes& damage_;
   bool anew_ = false;
   std::unique_ptr<RowIterator> all_counts_;  // in a flush, which passes all objects
   std::unique_ptr<RowIterator> looking_;

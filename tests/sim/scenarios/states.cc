@@ -355,12 +355,12 @@ void damaged_source(Stage& stage) {
   stage.expect(stage.view(n1).state_syncs == 0, "R7.1", "a corrupt state was taken over");
 }
 
-// Requires the key "set" with the element "lost", in a row of its own.
-void restart_without_row(Stage& stage, NodeIndex node) {
+// Requires the key "set" with the item "lost", in a row of its own.
+void restart_without_row(Stage& stage, NodeIndex node, CellKind kind = CellKind::set_element) {
   stage.kill(node);
-  stage.expect(stage.cluster().disk(node).lose_row(
-                   encode_cell_key(0, {{0, "set"}, {CellKind::set_element, "lost"}})),
-               "sim", "no row is lost: this scenario proves nothing");
+  stage.expect(
+      stage.cluster().disk(node).lose_row(encode_cell_key(0, {{0, "set"}, {kind, "lost"}})), "sim",
+      "no row is lost: this scenario proves nothing");
   stage.start(node);
 }
 
@@ -409,6 +409,29 @@ void lost_row_at_edge(Stage& stage) {
   stage.run(second);
   stage.expect(std::holds_alternative<wire::Error>(stage.ask(node, check)), "R7.1",
                "a check has missed a lost row");
+}
+
+void write_beside_lost_row(Stage& stage) {
+  const NodeIndex node = node_without_row(stage);
+  stage.redis(node, "SADD set new");
+  stage.checkpoint(node);
+  stage.expect(stage.view(node).has_damaged_data, "R7.1", "a write has hidden a lost row");
+}
+
+// The delete cannot reset a counter that it does not see, so other members would keep it.
+void delete_of_lost_counter(Stage& stage) {
+  stage.cluster().leave_data_unjudged();
+  const NodeIndex node = stage.node();
+  stage.cluster().disk(node).limit_key_rows(0);
+  for (int field = 0; field < 300; ++field) {
+    stage.redis(node, "HSET set " + std::to_string(field) + " v");
+  }
+  stage.redis(node, "HINCRBY set lost 1");
+  stage.checkpoint(node);
+  restart_without_row(stage, node, CellKind::hash_totals);
+  stage.redis(node, "DEL set");
+  stage.checkpoint(node);
+  stage.expect(stage.view(node).has_damaged_data, "R7.1", "a delete has hidden a lost row");
 }
 
 // If checkpoints fail, data can leave neither memory nor the log. /readyz must report it.
@@ -512,6 +535,10 @@ constexpr std::array of_states = {
              damaged_source},
     Scenario{"lost_row_at_source", "a row that one disk has lost is deleted at no other node",
              lost_row_at_source},
+    Scenario{"write_beside_lost_row",
+             "a write to a collection does not hide that it has lost a row", write_beside_lost_row},
+    Scenario{"delete_of_lost_counter",
+             "a delete does not hide that a collection has lost a counter", delete_of_lost_counter},
     Scenario{"lost_row_in_backup", "a backup finds a collection that has lost a row",
              lost_row_in_backup},
     Scenario{"lost_row_at_edge", "the check for a mirror finds a collection that has lost a row",
