@@ -164,6 +164,7 @@ std::optional<BackupFile> BackupRun::last_backup() const {
 std::optional<cli::Failure> BackupRun::copy() {
   const auto earlier = order_.to_directory && !order_.is_full ? last_backup() : std::nullopt;
   const auto copy = order_.content == Content::files ? copy_files : copy_snapshot;
+  const auto began = std::chrono::system_clock::now();
   auto index = copy(node_.session, *writer_, earlier ? &*earlier : nullptr,
                     {.node = node_.facts, .mib_per_second = order_.mib_per_second});
   if (!index) {
@@ -174,6 +175,7 @@ std::optional<cli::Failure> BackupRun::copy() {
     tell_members();
   }
   warn_of_short_log();
+  warn_of_slow_clock(began);
   return std::nullopt;
 }
 
@@ -221,6 +223,17 @@ void BackupRun::warn_of_short_log() {
         "warning: the log of {} does not reach back to {}, so `backup --from` could not have "
         "undone a mistake since then; raise --feed-retention or --log-budget",
         node_.facts.name, previous->path));
+  }
+}
+
+void BackupRun::warn_of_slow_clock(std::chrono::system_clock::time_point began) const {
+  using namespace std::chrono;
+  const auto behind = floor<seconds>(began.time_since_epoch() - milliseconds(index_.time_ms));
+  if (behind > 2s) {
+    note(fmt::format(
+        "warning: the time of the cluster is {} s behind this machine's. If it is wrong, restored "
+        "keys expire that much too early; correct the clocks, and make another backup",
+        behind.count()));
   }
 }
 

@@ -1,6 +1,7 @@
 // Makes one backup of one node.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <expected>
@@ -59,6 +60,7 @@ class BackupRun {
   std::optional<cli::Failure> replay();
   void tell_members();
   void warn_of_short_log();
+  void warn_of_slow_clock(std::chrono::system_clock::time_point began) const;
   void warn_of_missing_writes() const;
   [[nodiscard]] std::optional<ListedBackup> previous_backup() const;
 

@@ -19,7 +19,7 @@ wire::Error storage_error(const StoreError& error) {
 
 std::vector<std::string> description(const SnapshotJobDone& done, const BackupContext& context) {
   std::string about;
-  put_be(about, static_cast<std::uint64_t>(context.now_ms));
+  put_be(about, static_cast<std::uint64_t>(to_wall(context.now_ms, context.clocks.get())));
   put_bytes(about, context.encode());
   put_version_vector(about, done.applied);
   std::vector<std::string> items{done.files->folder(), std::move(about)};

@@ -194,7 +194,8 @@ void SnapshotPages::answer(const Page& page, SnapshotJobDone done, Now now) {
   std::vector<std::string> items{std::move(cursor)};
   if (page.kind == SnapshotJobKind::backup) {
     std::string& about = items.emplace_back();
-    put_be(about, static_cast<std::uint64_t>(page.cut_ms));
+    put_be(about,
+           static_cast<std::uint64_t>(to_wall(page.cut_ms, group_.deadline_clocks().offsets())));
     put_varint(about, done.keys_seen);
     put_varint(about, done.keys_stored ? *done.keys_stored + 1 : 0);
     put_version_vector(about, done.applied);
