@@ -19,6 +19,7 @@ starling_library(starling_replica
   SOURCES
     replica/base/bytes_json.cc
     replica/base/deadline_clocks.cc
+    replica/base/slow_clocks.cc
     replica/base/text_format.cc
     replica/checkpoint/pages/backup_context.cc
     replica/checkpoint/pages/backup_page.cc

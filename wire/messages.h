@@ -71,7 +71,13 @@ struct ProcessClock {
   std::uint64_t clock_ms = 0;
   friend bool operator==(const ProcessClock&, const ProcessClock&) = default;
 };
-inline constexpr std::size_t max_process_clocks = 1024;
+// How far that clock of a process was behind the wall clock (R4.4).
+struct SlowClock {
+  Origin process;
+  std::uint64_t behind_ms = 0;
+  friend bool operator==(const SlowClock&, const SlowClock&) = default;
+};
+inline constexpr std::size_t max_process_clocks = 1024;  // in one list of either kind
 
 // Whether a node has disk format 4 (decision 0064). These numbers are part of the protocol.
 enum class KeyRows : std::uint8_t {
@@ -118,6 +124,7 @@ struct Hello {
   ShardTag shard{};
   std::string zone{};       // empty: none
   bool wants_zstd = false;  // it compresses links to other zones
+  std::vector<SlowClock> slow_clocks{};
   friend bool operator==(const Hello&, const Hello&) = default;
 };
 
@@ -202,6 +209,7 @@ struct Heartbeat {
   ShardTag shard{};
   std::optional<Standing> standing{};    // empty before 0.4.0
   std::optional<Resources> resources{};  // empty if they are unchanged, and before 0.4.0
+  std::vector<SlowClock> slow_clocks{};  // likewise
   friend bool operator==(const Heartbeat&, const Heartbeat&) = default;
 };
 

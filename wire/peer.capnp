@@ -96,6 +96,14 @@ struct ProcessClock {
   clockMs @3 :UInt64;  # Unix time
 }
 
+struct SlowClock {
+  # How far that clock of a process was behind the wall clock.
+  node @0 :UInt64;
+  epoch @1 :UInt32;
+  nonce @2 :UInt32;
+  behindMs @3 :UInt64;
+}
+
 struct Hello {
   protocol @0 :UInt32;      # if it differs, the answer is Goodbye wrongProtocol
   featureLevel @1 :UInt32;  # the features beyond version 1 that this node knows; 0: none
@@ -121,6 +129,7 @@ struct Hello {
   shard @21 :ShardTag;  # absent: all zero
   zone @22 :Text;  # empty: none
   wantsZstd @23 :Bool;  # it compresses links to other zones
+  slowClocks @24 :List(SlowClock);
 }
 
 struct ShardTag {
@@ -173,6 +182,7 @@ struct Heartbeat {
   master @18 :UInt64;  # the node that the sender names as Sentinel's master; 0: none
   hasSentinelClients @19 :Bool;  # a member has been asked as a Sentinel
   resources @20 :Resources;  # null if they are unchanged on this connection
+  slowClocks @21 :List(SlowClock);  # likewise
 }
 
 struct Resources {

@@ -41,27 +41,40 @@ void put(capnp::List<schema::Member>::Builder out, const std::vector<Member>& me
   }
 }
 
-void put(capnp::List<schema::ProcessClock>::Builder out, const std::vector<ProcessClock>& clocks) {
-  for (kj::uint i = 0; i < out.size(); ++i) {
-    auto to = out[i];
-    to.setNode(clocks[i].process.node);
-    to.setEpoch(clocks[i].process.epoch);
-    to.setNonce(clocks[i].process.nonce);
-    to.setClockMs(clocks[i].clock_ms);
+void put_flat(auto out, const Origin& origin) {
+  out.setNode(origin.node);
+  out.setEpoch(origin.epoch);
+  out.setNonce(origin.nonce);
+}
+
+// For a Hello or a Heartbeat. An empty list stays null.
+void put_clocks(auto out, const auto& message) {
+  if (!message.clocks.empty()) {
+    auto list = out.initClocks(list_size(message.clocks.size()));
+    for (kj::uint i = 0; i < list.size(); ++i) {
+      put_flat(list[i], message.clocks[i].process);
+      list[i].setClockMs(message.clocks[i].clock_ms);
+    }
+  }
+  if (!message.slow_clocks.empty()) {
+    auto list = out.initSlowClocks(list_size(message.slow_clocks.size()));
+    for (kj::uint i = 0; i < list.size(); ++i) {
+      put_flat(list[i], message.slow_clocks[i].process);
+      list[i].setBehindMs(message.slow_clocks[i].behind_ms);
+    }
   }
 }
 
-std::size_t words_of_clocks(const std::vector<ProcessClock>& clocks) {
-  return 1 + clocks.size() * capnp::sizeInWords<schema::ProcessClock>();
+std::size_t words_of_clocks(const auto& message) {
+  return 2 + message.clocks.size() * capnp::sizeInWords<schema::ProcessClock>() +
+         message.slow_clocks.size() * capnp::sizeInWords<schema::SlowClock>();
 }
 
 void put(capnp::List<schema::StreamHash>::Builder out, const std::vector<StreamHash>& hashes) {
   for (kj::uint i = 0; i < out.size(); ++i) {
     const StreamHash& hash = hashes[i];
     auto to = out[i];
-    to.setNode(hash.origin.node);
-    to.setEpoch(hash.origin.epoch);
-    to.setNonce(hash.origin.nonce);
+    put_flat(to, hash.origin);
     to.setN(hash.n);
     to.setHash(hash.hash);
   }
@@ -114,9 +127,7 @@ void put(schema::Hello::Builder out, const Hello& hello) {
   out.setClockMs(hello.clock_ms);
   out.setReady(hello.ready);
   out.setDeadlineClockMs(hello.deadline_clock_ms);
-  if (!hello.clocks.empty()) {
-    put(out.initClocks(list_size(hello.clocks.size())), hello.clocks);
-  }
+  put_clocks(out, hello);
   if (!hello.resp_address.empty()) {
     out.setRespAddress(as_text(hello.resp_address));
   }
@@ -163,8 +174,7 @@ struct PeerEncoder {
         2 * capnp::sizeInWords<schema::Origin>() + words_of(hello.cluster) + words_of(hello.name) +
         words_of(hello.resp_address) + words_of(hello.zone) + words_of(hello.applied) +
         words_of(hello.durable) + words_of(hello.floor) + words_of(hello.stable) +
-        words_of_members(hello.members) + words_of_clocks(hello.clocks) +
-        hello.predecessors.size() + 1 +
+        words_of_members(hello.members) + words_of_clocks(hello) + hello.predecessors.size() + 1 +
         hello.hashes.size() * capnp::sizeInWords<schema::StreamHash>();
     return build_frame<Root>(words, [&](auto root) { put(root.initHello(), hello); });
   }
@@ -223,7 +233,7 @@ struct PeerEncoder {
     const std::size_t words =
         capnp::sizeInWords<schema::Heartbeat>() + capnp::sizeInWords<schema::ShardTag>() +
         words_of(beat.applied) + words_of(beat.durable) + words_of(beat.stable) +
-        words_of_clocks(beat.clocks) + beat.linked.size() + capnp::sizeInWords<schema::Resources>();
+        words_of_clocks(beat) + beat.linked.size() + capnp::sizeInWords<schema::Resources>();
     return build_frame<Root>(words, [&](auto root) {
       auto out = root.initHeartbeat();
       put_vector(beat.applied, [&](auto bytes) { out.setApplied(bytes); });
@@ -253,9 +263,7 @@ struct PeerEncoder {
         resources.setDiskFreeBytes(beat.resources->disk_free_bytes);
         resources.setDiskTotalBytes(beat.resources->disk_total_bytes);
       }
-      if (!beat.clocks.empty()) {
-        put(out.initClocks(list_size(beat.clocks.size())), beat.clocks);
-      }
+      put_clocks(out, beat);
       if (!beat.linked.empty()) {
         out.setLinked(kj::arrayPtr(beat.linked.data(), beat.linked.size()));
       }
@@ -505,14 +513,20 @@ class PeerDecoder {
     return out;
   }
 
-  std::vector<ProcessClock> clocks(capnp::List<schema::ProcessClock>::Reader list) {
-    const kj::uint size = checker_.count(list.size(), max_process_clocks);
-    std::vector<ProcessClock> out(size);
-    for (kj::uint i = 0; i < size; ++i) {
-      const auto in = list[i];
-      out[i] = {{in.getNode(), in.getEpoch(), in.getNonce()}, in.getClockMs()};
+  // For a Hello or a Heartbeat.
+  void read_clocks(auto in, auto& out) {
+    const auto clocks = in.getClocks();
+    out.clocks.resize(checker_.count(clocks.size(), max_process_clocks));
+    for (kj::uint i = 0; i < out.clocks.size(); ++i) {
+      const auto one = clocks[i];
+      out.clocks[i] = {{one.getNode(), one.getEpoch(), one.getNonce()}, one.getClockMs()};
     }
-    return out;
+    const auto slow = in.getSlowClocks();
+    out.slow_clocks.resize(checker_.count(slow.size(), max_process_clocks));
+    for (kj::uint i = 0; i < out.slow_clocks.size(); ++i) {
+      const auto one = slow[i];
+      out.slow_clocks[i] = {{one.getNode(), one.getEpoch(), one.getNonce()}, one.getBehindMs()};
+    }
   }
 
   Hello hello(schema::Hello::Reader in) {
@@ -538,7 +552,7 @@ class PeerDecoder {
     out.clock_ms = in.getClockMs();
     out.ready = in.getReady();
     out.deadline_clock_ms = in.getDeadlineClockMs();
-    out.clocks = clocks(in.getClocks());
+    read_clocks(in, out);
     out.resp_address = checker_.text(in.getRespAddress(), max_address_size);
     out.zone = checker_.text(in.getZone(), max_name_size);
     out.wants_zstd = in.getWantsZstd();
@@ -584,7 +598,7 @@ class PeerDecoder {
     out.members_hash = in.getMembersHash();
     out.ready = in.getReady();
     out.deadline_clock_ms = in.getDeadlineClockMs();
-    out.clocks = clocks(in.getClocks());
+    read_clocks(in, out);
     out.echo = {in.getSentUs(), in.getHeardUs(), in.getHeldUs()};
     out.linked = nodes(in.getLinked());
     out.open_write_us = in.getOpenWriteUs();

@@ -95,7 +95,7 @@ StoreResult<void> check_internal_keys(Group& group) {
 // Each is nullopt if it was never stored (facts.h).
 struct StoredFacts {
   std::optional<std::string> cluster, node, origin, members, features, joined, promises, ends,
-      fence, clocks, damage, predecessors, shard;
+      fence, clocks, slow_clocks, damage, predecessors, shard;
 };
 
 StoreResult<StoredFacts> read_facts(const Store& store) {
@@ -110,6 +110,7 @@ StoreResult<StoredFacts> read_facts(const Store& store) {
                                     {fact_ends, &facts.ends},
                                     {fact_fence, &facts.fence},
                                     {fact_clocks, &facts.clocks},
+                                    {fact_slow_clocks, &facts.slow_clocks},
                                     {fact_damage, &facts.damage},
                                     {fact_shard, &facts.shard},
                                     {fact_predecessors, &facts.predecessors}}) {
@@ -198,7 +199,7 @@ StoreResult<RecoveredNode> recover_node(Store& store, const Config& config, Now 
       .damaged = damaged};
   Group& group = *found.group;
   group.shard().recover(node, facts.shard.value_or(""));
-  group.deadline_clocks().recover(facts.clocks.value_or(""), now);
+  group.deadline_clocks().recover(facts.clocks.value_or(""), now, facts.slow_clocks.value_or(""));
   TRY(group.recover(now.unix_ms));
   TRY(check_internal_keys(group));
   TRY(begin_origin(store, config, found.known.previous, node, group, now));

@@ -4,7 +4,7 @@ import pathlib
 import signal
 import time
 
-from harness import Skip, check, check_equal, check_in_time, count_up, cut_off, eventually, freeze
+from harness import Skip, check, check_contains, check_equal, check_in_time, count_up, cut_off, eventually, freeze
 from resp_scenarios import speaks
 
 HOUR = 3600
@@ -60,6 +60,38 @@ def scenario_fast_clock_kills_nothing_early(lab):
                 check(90 <= left <= 100, f"TTL of {key.decode()} on {name} is {left}")
             check_equal(client.ask(b"GET", b"from:a"), b"v", f"what {name} reads")
     check_equal(killed_by(a, b, fast), 0, "keys that somebody took away")
+
+
+def scenario_corrected_clock_kills_nothing_early(lab):
+    """a key of a slow clock keeps its TTL if all nodes stop while that clock is corrected, also at a new member"""
+    nodes = three_nodes(lab, -HOUR)
+    nodes[2].ok("redis", "SET", "session", "v", "EX", "1800")
+    nodes[2].wait_converged()
+    time.sleep(2)  # a node notes the clocks once a second
+    for node in nodes:
+        node.stop()
+    nodes[2].environment = {}
+    for node in reversed(nodes):
+        node.start()
+    for node in *nodes, lab.node("d", join=[nodes[2]]):
+        left = int(node.ok("redis", "TTL", "session"))
+        check(1500 < left <= 1801, f"the TTL at {node.name} is {left}")
+
+
+def scenario_backup_warns_of_slow_time(lab):
+    """a backup warns while a slow clock is the cluster's time, and no longer when that member is forgotten"""
+    a, backup = lab.node("a"), str(lab.path / "a.backup")
+    slow = lab.prepare("b", join=[a])
+    slow.environment = clock_off(-HOUR)
+    slow.start()
+    eventually(lambda: count_up(a) == 1, "a sees b")
+    for options in [], ["--files"]:
+        check_contains(a.kvctl("backup", backup, *options).stderr, "s behind this machine's", "the warning")
+    slow.stop()
+    eventually(lambda: count_up(a) == 0, "b is down")
+    a.ok("forget", "b", "--force")
+    done = a.kvctl("backup", backup)
+    check_equal((done.returncode, "behind" in done.stderr), (0, False), f"the backup after {done.stderr!r}")
 
 
 def scenario_slow_clock_holds_up_its_own_only(lab):

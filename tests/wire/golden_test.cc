@@ -200,7 +200,7 @@ void check(const Messages& messages) {
 // A message that was sent once must be readable for ever. STARLING_PRINT_GOLDEN=1 prints the lines
 // for new messages, and for messages with a new field. In the second case the old line stays, too.
 TEST_CASE("messages of version 1 are read and written as ever") {
-  constexpr std::size_t others = 35;  // lines of the next tests
+  constexpr std::size_t others = 44;  // lines of the next tests
   CHECK(std::size(golden) ==
         std::variant_size_v<PeerMessage> + std::variant_size_v<ClientMessage> + others);
   check(peer_messages());
@@ -287,6 +287,22 @@ TEST_CASE("the zone keeps its position, and a Hello of 0.3.0 has none") {
   for (const std::string name : {"hello", "hello of a shard"}) {
     const auto earlier =
         decode_peer(unhex(kept_as(name + ", before zones")).substr(frame_header_size));
+    REQUIRE(earlier);
+    CHECK(hex(encode(*earlier)) == kept_as(name));
+  }
+}
+
+TEST_CASE("the slow clocks keep their positions, and earlier messages have none") {
+  Hello hello;
+  Heartbeat heartbeat;
+  hello.slow_clocks = heartbeat.slow_clocks = {{b, 60'000}};
+  check(std::vector<std::pair<std::string, PeerMessage>>{
+      {"hello with slow clocks", hello}, {"heartbeat with slow clocks", heartbeat}});
+  for (const std::string name :
+       {"hello", "hello of a shard", "hello with a zone", "heartbeat", "heartbeat of a shard",
+        "heartbeat with fitness", "heartbeat with resources"}) {
+    const auto earlier =
+        decode_peer(unhex(kept_as(name + ", before slow clocks")).substr(frame_header_size));
     REQUIRE(earlier);
     CHECK(hex(encode(*earlier)) == kept_as(name));
   }

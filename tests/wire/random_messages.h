@@ -126,29 +126,35 @@ class RandomMessages {
     out.resp_address = text();
     out.zone = text();
     out.wants_zstd = maybe();
+    out.slow_clocks = slow_clocks();
     return out;
   }
   std::vector<wire::ProcessClock> clocks() {
     return list(3, [&] { return wire::ProcessClock{origin(), number()}; });
+  }
+  std::vector<wire::SlowClock> slow_clocks() {
+    return list(3, [&] { return wire::SlowClock{origin(), number()}; });
   }
   wire::Push fill(const wire::Push&) { return {run(), maybe(), maybe(), maybe()}; }
   wire::Pull fill(const wire::Pull&) { return {origin(), number(), number()}; }
   wire::PullNack fill(const wire::PullNack&) { return {origin(), number()}; }
   wire::Ack fill(const wire::Ack&) { return {vector(), vector(), number(), number(), number()}; }
   wire::Heartbeat fill(const wire::Heartbeat&) {
-    return {vector(),
-            vector(),
-            number(),
-            number(),
-            vector(),
-            static_cast<std::uint32_t>(number()),
-            number(),
-            maybe(),
-            number(),
-            clocks(),
-            {number(), number(), number()},
-            {number(), number()},
-            number()};
+    wire::Heartbeat out{vector(),
+                        vector(),
+                        number(),
+                        number(),
+                        vector(),
+                        static_cast<std::uint32_t>(number()),
+                        number(),
+                        maybe(),
+                        number(),
+                        clocks(),
+                        {number(), number(), number()},
+                        {number(), number()},
+                        number()};
+    out.slow_clocks = slow_clocks();
+    return out;
   }
   wire::MemberFacts fill(const wire::MemberFacts&) { return {members()}; }
   wire::DigestRequest fill(const wire::DigestRequest&) { return {number(), number()}; }

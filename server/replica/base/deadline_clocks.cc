@@ -35,6 +35,8 @@ std::uint64_t wall_us(Now now) { return now.unix_ms * 1000 + 999; }
 
 bool agrees(std::int64_t ahead_ms) { return std::abs(ahead_ms) < DeadlineClocks::agree_ms; }
 
+std::int64_t rounded(std::int64_t ahead_ms) { return agrees(ahead_ms) ? 0 : ahead_ms; }
+
 }  // namespace
 
 // ---------------------------------------------------------------- offsets
@@ -101,9 +103,10 @@ bool outlives(Hlc written, std::uint64_t writer, const DottedCell& deadline, std
 
 // ---------------------------------------------------------------- clock of this process
 
-void DeadlineClocks::recover(std::string_view bytes, Now now) {
+void DeadlineClocks::recover(std::string_view bytes, Now now, std::string_view slow_bytes) {
   anchor_unix_us_ = wall_us(now);
   anchor_monotonic_us_ = now.monotonic_us;
+  slow_.recover(slow_bytes, now.unix_ms);
   stored_ = decode(bytes);
   for (const auto& [process, ahead_ms] : stored_) {
     known_[process] = {ahead_ms, Source::remembered};
@@ -131,6 +134,7 @@ void DeadlineClocks::follow(Now now, bool must_be_steady) {
       mutant("deadlines_follow_wall_clock") ? behind_us : std::clamp(behind_us, -max_us, max_us);
   anchor_unix_us_ = steady_us + static_cast<std::uint64_t>(step_us);
   anchor_monotonic_us_ = now.monotonic_us;
+  note_slow_clocks();
   note_stored(now);
 }
 
@@ -173,6 +177,44 @@ void DeadlineClocks::merge_reported(const std::vector<wire::ProcessClock>& clock
   publish();
 }
 
+void DeadlineClocks::merge_slow(const std::vector<wire::SlowClock>& clocks) {
+  for (const wire::SlowClock& clock : clocks) {
+    if (!has_learned(clock.process) && !mutant("slow_clock_not_passed_on") &&
+        slow_.note_reported(clock)) {
+      note_slow_change();
+    }
+  }
+  if (!clocks.empty()) {
+    publish();
+  }
+}
+
+// True if the offset was measured while this process ran, here or at a peer.
+bool DeadlineClocks::has_learned(const Origin& process) const {
+  const auto known = known_.find(process);
+  return process == self_ || (known != known_.end() && known->second.source != Source::remembered);
+}
+
+// Of two wall clocks that differ, the own one may be the right one. Then the other is slow,
+// although the cluster uses it.
+void DeadlineClocks::note_slow_clocks() {
+  const std::int64_t wall_ms = wall_ahead_ms_ + (mutant("slow_clock_of_two") ? 0 : own_lead_ms_);
+  const auto note = [&](const Origin& process, std::int64_t ahead_ms) {
+    if (has_learned(process) && slow_.note_measured(process, wall_ms - ahead_ms)) {
+      note_slow_change();
+    }
+  };
+  note(self_, 0);
+  for (const auto& [process, known] : known_) {
+    note(process, known.ahead_ms);
+  }
+}
+
+void DeadlineClocks::note_slow_change() {
+  ++revision_;
+  stored_changed_ = true;
+}
+
 std::vector<wire::ProcessClock> DeadlineClocks::to_send(Now now) const {
   std::vector<wire::ProcessClock> clocks;
   if (all_agree()) {
@@ -199,12 +241,14 @@ std::vector<wire::ProcessClock> DeadlineClocks::to_send(Now now) const {
   return clocks;
 }
 
-void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms) {
+void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms,
+                           std::int64_t own_lead_ms) {
   constexpr std::int64_t far_ms = 1000;
   const bool did_agree = all_agree();
   wall_clocks_differ_ = spread_ms >= far_ms;
   revision_ += did_agree && wall_clocks_differ_ ? 1 : 0;
   wall_ahead_ms_ = ahead_ms;
+  own_lead_ms_ = own_lead_ms;
   publish();
 }
 
@@ -213,29 +257,43 @@ void DeadlineClocks::set_strong_clock(std::int64_t ahead_ms) {
   publish();
 }
 
+// A remembered offset may be outdated: the wall clock was set while this node was down, or the
+// directory was copied to another machine. So the smallest of the possible offsets counts, which
+// gives the latest deadline: the remembered one, that of a slow clock, and that of the wall clock
+// of the cluster as soon as this node has heard any other process.
+template <typename Use>
+void DeadlineClocks::for_each_offset(const Use& use) const {
+  const bool alone = std::ranges::none_of(
+      known_, [](const auto& one) { return one.second.source == Source::heard; });
+  const auto& slow = slow_.behind_ms();
+  for (const auto& [process, known] : known_) {
+    std::int64_t ahead_ms = known.ahead_ms;
+    if (known.source == Source::remembered) {
+      if (const auto behind = slow.find(process); behind != slow.end()) {
+        ahead_ms = std::min(ahead_ms, wall_ahead_ms_ - behind->second);
+      } else if (!alone) {
+        ahead_ms = std::min(ahead_ms, wall_ahead_ms_);
+      }
+    }
+    use(process, rounded(ahead_ms));
+  }
+  for (const auto& [process, behind_ms] : slow) {
+    if (process != self_ && !known_.contains(process)) {
+      use(process, rounded(wall_ahead_ms_ - behind_ms));
+    }
+  }
+}
+
 // Replaces the offsets that readers use, but only if one of them has changed by more than noise.
 void DeadlineClocks::publish() {
   constexpr std::int64_t noise_ms = 10;
-  const bool alone = std::ranges::none_of(
-      known_, [](const auto& one) { return one.second.source == Source::heard; });
-  const auto exact = [](std::int64_t ahead_ms) { return agrees(ahead_ms) ? 0 : ahead_ms; };
-  // A remembered offset may be outdated: the wall clock was set while this node was down, or the
-  // directory was copied to another machine. So as soon as this node has heard any other process,
-  // take the smaller of the remembered offset and that of the wall clock of the cluster. The
-  // smaller one gives the later deadline. A report of a member replaces the remembered offset.
-  const auto ahead_of = [&](const Known& known) {
-    return exact(known.source == Source::remembered && !alone
-                     ? std::min(known.ahead_ms, wall_ahead_ms_)
-                     : known.ahead_ms);
-  };
-  const std::int64_t other_ms = exact(wall_ahead_ms_);
+  const std::int64_t other_ms = rounded(wall_ahead_ms_);
   bool has_no_offset = other_ms == 0;
   bool as_before = offsets_ != nullptr && std::abs(offsets_->wall_ms() - other_ms) <= noise_ms;
-  for (const auto& [process, known] : known_) {
-    const std::int64_t ahead_ms = ahead_of(known);
+  for_each_offset([&](const Origin& process, std::int64_t ahead_ms) {
     has_no_offset = has_no_offset && ahead_ms == 0;
     as_before = as_before && std::abs(offsets_->ahead_ms(process) - ahead_ms) <= noise_ms;
-  }
+  });
   if (strong_ahead_ms_) {
     has_no_offset = has_no_offset && *strong_ahead_ms_ == 0;
     as_before = as_before && offsets_->ahead_ms(strong_clock) == *strong_ahead_ms_;
@@ -245,9 +303,7 @@ void DeadlineClocks::publish() {
     offsets_ = nullptr;
   } else if (!as_before) {
     std::map<Origin, std::int64_t> by_process{{self_, 0}};
-    for (const auto& [process, known] : known_) {
-      by_process[process] = ahead_of(known);
-    }
+    for_each_offset([&](const Origin& process, std::int64_t ms) { by_process[process] = ms; });
     if (strong_ahead_ms_) {
       by_process[strong_clock] = *strong_ahead_ms_;
     }

@@ -14,6 +14,7 @@
 #include "crdt/dotted_cell.h"
 #include "crdt/origin.h"
 #include "server/replica/base/clock.h"
+#include "server/replica/base/slow_clocks.h"
 #include "wire/messages.h"
 
 namespace starling::replica {
@@ -76,9 +77,9 @@ using SharedOffsets = std::shared_ptr<const DeadlineOffsets>;
 // Runs on: main thread.
 class DeadlineClocks {
  public:
-  // `bytes` is the result of `encode` in an earlier process of this node, or empty. Call `begin`
-  // next, with the origin under which this process writes.
-  void recover(std::string_view bytes, Now now);
+  // The results of `encode` and `slow().encode` in an earlier process of this node, or empty. Call
+  // `begin` next, with the origin under which this process writes.
+  void recover(std::string_view bytes, Now now, std::string_view slow_bytes = {});
   void begin(const Origin& self);
   // Approaches the wall clock, unless the clock `must_be_steady`. Call it once a tick.
   void follow(Now now, bool must_be_steady = false);
@@ -96,13 +97,17 @@ class DeadlineClocks {
   // Records clocks of processes that another member has reported. They only add unknown clocks and
   // replace remembered ones.
   void merge_reported(const std::vector<wire::ProcessClock>& clocks, Now now);
+  // The same for slow clocks. They count only for processes whose clock this one has not learned.
+  void merge_slow(const std::vector<wire::SlowClock>& clocks);
+  [[nodiscard]] const SlowClocks& slow() const { return slow_; }
   // The clocks that peers need to read the deadlines in our data; none while all clocks agree. Only
   // clocks that the process itself has reported are included, because remembered ones may be
   // outdated.
   [[nodiscard]] std::vector<wire::ProcessClock> to_send(Now now) const;
   // Sets the wall clock of the cluster, as its difference to `now_ms`. `spread_ms`: the greatest
-  // difference between two wall clocks that this node sees.
-  void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0);
+  // difference between two wall clocks that this node sees. `own_lead_ms`: how far the own wall
+  // clock is ahead of that of the cluster, unless most wall clocks contradict it.
+  void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0, std::int64_t own_lead_ms = 0);
   // How far the clock of S is ahead of `now_ms`. Unlike the other differences, it is not rounded.
   void set_strong_clock(std::int64_t ahead_ms);
   [[nodiscard]] std::optional<std::int64_t> strong_ahead_ms() const { return strong_ahead_ms_; }
@@ -117,7 +122,7 @@ class DeadlineClocks {
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
   // The known clocks are stored over restarts, because deadlines are. If `changed` returns true,
-  // persist the result of `encode`.
+  // persist the results of `encode` and `slow().encode`.
   [[nodiscard]] bool changed() {  // since the last call
     return std::exchange(stored_changed_, false);
   }
@@ -138,16 +143,23 @@ class DeadlineClocks {
     Source source = Source::remembered;
   };
   [[nodiscard]] bool all_agree() const { return offsets_ == nullptr && !wall_clocks_differ_; }
+  [[nodiscard]] bool has_learned(const Origin& process) const;
+  template <typename Use>
+  void for_each_offset(const Use& use) const;
   void publish();
+  void note_slow_clocks();
+  void note_slow_change();
   void note_stored(Now now);
 
   Origin self_;
   std::uint64_t anchor_unix_us_ = 0;
   std::uint64_t anchor_monotonic_us_ = 0;
   std::int64_t wall_ahead_ms_ = 0;
+  std::int64_t own_lead_ms_ = 0;
   bool wall_clocks_differ_ = false;
   std::optional<std::int64_t> strong_ahead_ms_;
   std::map<Origin, Known> known_;
+  SlowClocks slow_;
   SharedOffsets offsets_;
   std::uint64_t revision_ = 0;
   std::map<Origin, std::int64_t> stored_;  // how far each clock is ahead of our wall clock

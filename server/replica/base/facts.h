@@ -14,6 +14,7 @@ inline constexpr std::string_view fact_promises = "closings";  // seal promises 
 inline constexpr std::string_view fact_ends = "ends";          // where sealed origins end
 inline constexpr std::string_view fact_fence = "fence";        // why all others refuse this node
 inline constexpr std::string_view fact_clocks = "clocks";  // how clocks of processes differ (R4.4)
+inline constexpr std::string_view fact_slow_clocks = "slow_clocks";  // see SlowClocks
 // The V that this node had to reach to serve, and the hash of the --join that led to it. Empty: the
 // node has learned that it was wiped, and has not caught up yet.
 inline constexpr std::string_view fact_joined = "joined";

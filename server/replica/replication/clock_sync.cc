@@ -32,9 +32,14 @@ void ClockSync::note_clocks(Link& link, Clocks heard, Now now) {
 }
 
 // The member stamps whatever it writes after this heartbeat with a later time.
-void ClockSync::note_horizon(const Link& link, Hlc hlc) {
+void ClockSync::note_horizon(const Link& link, Hlc hlc, Now now) {
   if (members_.find(link.node) == nullptr) {
     return;
+  }
+  // Every horizon so far lies below this time. A new process does not know them, and its wall clock
+  // may be behind.
+  if (!horizons_.contains(link.node) && !mutant("start_below_horizon")) {
+    group_.clock().restore(hlc, group_.stamp_ms(now));
   }
   Horizon& horizon = horizons_[link.node];
   if (!horizon.needs.leq(group_.applied())) {
@@ -65,16 +70,26 @@ void ClockSync::update_cluster_time(Now now) {
     }
   }
   if (ahead_ms.empty()) {
-    if (heard_clocks_.empty()) {  // otherwise the last agreed time continues
-      clocks.agree(is_credible(own_ms, now) ? own_ms : 0);
+    if (!has_heard_a_member()) {  // otherwise the last agreed time continues
+      const std::int64_t agreed_ms = is_credible(own_ms, now) ? own_ms : 0;
+      clocks.agree(agreed_ms, 0, own_ms - agreed_ms);
     }
     return;
   }
   ahead_ms.push_back(own_ms);
-  const auto middle = ahead_ms.begin() + (ahead_ms.size() - 1) / 2;
-  std::nth_element(ahead_ms.begin(), middle, ahead_ms.end());
-  const auto [lowest, greatest] = std::ranges::minmax(ahead_ms);
-  clocks.agree(*middle, greatest - lowest);
+  std::ranges::sort(ahead_ms);
+  const std::int64_t lower_median = ahead_ms[(ahead_ms.size() - 1) / 2];
+  const std::int64_t upper_median = ahead_ms[ahead_ms.size() / 2];
+  clocks.agree(lower_median, ahead_ms.back() - ahead_ms.front(),
+               std::clamp(own_ms, lower_median, upper_median) - lower_median);
+}
+
+bool ClockSync::has_heard_a_member() const {
+  return std::ranges::any_of(heard_clocks_, [&](std::uint64_t node) {
+    const wire::Member* const member = members_.find(node);
+    return member != nullptr &&
+           (member->state != wire::MemberState::left || mutant("forgotten_clock_counts"));
+  });
 }
 
 // True once every member was heard, because any of them may be the only one that knows a clock.
@@ -97,7 +112,10 @@ Hlc ClockSync::promised_time(Now now) {
       open != nullptr && !mutant("horizon_passes_script")) {
     return open->promised;
   }
-  const bool is_alone = members_.size() == 1 && links_.empty();
+  const auto is_other = [&](const wire::Member& member) {
+    return member.node != own_.node && member.state != wire::MemberState::left;
+  };
+  const bool is_alone = links_.empty() && std::ranges::none_of(members_.all(), is_other);
   return is_alone || (!heard_clocks_.empty() && knows_clocks(now))
              ? group_.clock().tick(group_.stamp_ms(now))
              : group_.clock().last();

@@ -36,7 +36,7 @@ class ClockSync {
   ClockSync(Group& group, const OwnStatus& own, const LinkTable& links, const Members& members);
 
   void note_clocks(Link& link, Clocks heard, Now now);
-  void note_horizon(const Link& link, Hlc hlc);
+  void note_horizon(const Link& link, Hlc hlc, Now now);
   void update_cluster_time(Now now);
   // False for ten seconds after a start, unless every member was heard. A member may know the clock
   // offsets of earlier processes of this node. Until they are known, this node must not delete
@@ -57,6 +57,7 @@ class ClockSync {
     VersionVector needs;
   };
 
+  [[nodiscard]] bool has_heard_a_member() const;
   [[nodiscard]] bool is_credible(std::int64_t ahead_ms, Now now) const;
 
   Group& group_;

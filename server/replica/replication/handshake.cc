@@ -57,6 +57,7 @@ void Handshake::send_hello(Link& link, Now now) {
   hello.ready = own_.is_ready;
   hello.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
   hello.clocks = group_.deadline_clocks().to_send(now);
+  hello.slow_clocks = group_.deadline_clocks().slow().to_send();
   hello.resp_address = config_.resp_address;
   hello.zone = config_.zone;
   hello.wants_zstd = config_.compresses_zones;
@@ -94,6 +95,7 @@ void Handshake::on_hello(Link& link, const wire::Hello& message, Now now) {
   link.resp_address = message.resp_address;
   note_zone(link, message);
   clocks_.note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, 0}, now);
+  group_.deadline_clocks().merge_slow(message.slow_clocks);
   if (membership_.has_our_members(link)) {
     membership_.learn(message.members);
   }

@@ -45,9 +45,10 @@ void Heartbeats::on_heartbeat(Link& link, const wire::Heartbeat& message, Now no
   join_.consider_goal(link);
   clocks_.note_clocks(link, {message.clock_ms, steady_clock_ms(message), message.clocks, delay_us},
                       now);
+  group_.deadline_clocks().merge_slow(message.slow_clocks);
   link.members_hash = message.members_hash;
   link.linked = message.linked;
-  clocks_.note_horizon(link, message.hlc);
+  clocks_.note_horizon(link, message.hlc, now);
   group_.clock().observe(message.hlc, group_.stamp_ms(now));
   outbox_.want_tick();
 }
@@ -117,8 +118,11 @@ void Heartbeats::send_new_clocks(ConnectionId to, Now now) {
 
 void Heartbeats::send_heartbeat(Link& link, Now now) {
   link.announced.heartbeat_us = now.monotonic_us;
-  link.announced.clocks = group_.deadline_clocks().revision();
   wire::Heartbeat heartbeat;
+  const DeadlineClocks& clocks = group_.deadline_clocks();
+  if (std::exchange(link.announced.clocks, clocks.revision()) != clocks.revision()) {
+    heartbeat.slow_clocks = clocks.slow().to_send();
+  }
   heartbeat.applied = group_.applied();
   heartbeat.durable = group_.durable();
   heartbeat.hlc = clocks_.promised_time(now);
@@ -131,8 +135,8 @@ void Heartbeats::send_heartbeat(Link& link, Now now) {
   }
   heartbeat.shard = link.announced.shard = group_.shard_tag();
   heartbeat.key_rows = link.announced.key_rows = group_.disk_format().key_rows();
-  heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(group_.deadline_clocks().now_ms(now));
-  heartbeat.clocks = group_.deadline_clocks().to_send(now);
+  heartbeat.deadline_clock_ms = static_cast<std::uint64_t>(clocks.now_ms(now));
+  heartbeat.clocks = clocks.to_send(now);
   heartbeat.echo = link.timing.round_trip.echo(now.monotonic_us);
   for (const auto& [connection, other] : links_) {
     if (other.greeted && heartbeat.linked.size() < wire::max_members) {

@@ -130,6 +130,42 @@ TEST_CASE("a node remembers over a restart how far clocks were off") {
   CHECK(started("damaged").offsets() == nullptr);
 }
 
+TEST_CASE("a report of a slow clock counts only for a process that was not heard") {
+  constexpr Origin ended{2, 4, 1};
+  DeadlineClocks clocks = started();
+  clocks.heard(peer, at(1).unix_ms, at(1));
+  clocks.merge_slow({{us, 5000}, {peer, 5000}, {ended, 60'000}, {ended, 30'000}});
+  CHECK(clocks.slow().to_send() == std::vector{wire::SlowClock{ended, 60'000}});
+  CHECK(clocks.offsets()->ahead_ms(ended) == -60'000);
+
+  clocks.merge_reported({{ended, at(1).unix_ms}}, at(1));
+  clocks.follow(at(2));
+  CHECK(clocks.slow().to_send().empty());
+}
+
+TEST_CASE("a start with a wall clock that was never set makes no earlier process slow") {
+  constexpr Origin next{1, 6, 1};
+  DeadlineClocks clocks;
+  clocks.recover(started().encode(), {0, 1000});
+  clocks.begin(next);
+  clocks.agree(clocks.ahead_ms(at(2).unix_ms, at(2)));
+  clocks.follow(at(2));
+  REQUIRE(clocks.slow().behind_ms().size() == 1);
+  CHECK(clocks.slow().behind_ms().contains(next));
+}
+
+TEST_CASE("the list of slow clocks is bounded, and drops the oldest process") {
+  replica::SlowClocks clocks;
+  for (std::uint32_t epoch = 0; epoch <= wire::max_process_clocks; ++epoch) {
+    CHECK(clocks.note_measured({1, epoch, 1}, 5000));
+  }
+  CHECK_FALSE(clocks.note_reported({{1, 0, 1}, UINT64_MAX}));
+  replica::SlowClocks later;
+  later.recover(clocks.encode(at(0).unix_ms), at(1).unix_ms);
+  CHECK(later.behind_ms().size() == wire::max_process_clocks);
+  CHECK(later.behind_ms().begin()->first.epoch == 1);
+}
+
 TEST_CASE("entries are stamped by the time that members agree on") {
   DeadlineClocks clocks = started();
   clocks.agree(0);

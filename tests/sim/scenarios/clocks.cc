@@ -1,5 +1,7 @@
 // Wrong clocks: they end no key early and win no later conflict.
 #include <array>
+#include <initializer_list>
+#include <string>
 
 #include "tests/sim/scenarios/scenarios.h"
 #include "tests/sim/scenarios/stage.h"
@@ -201,6 +203,91 @@ void clock_once_ahead(Stage& stage) {
   stage.expect_value(n1, "k", "newer");
 }
 
+void restart_with_skew(Stage& stage, NodeIndex node, std::int64_t skew_ms) {
+  stage.kill(node);
+  stage.cluster().clock(node).skew_ms = skew_ms;
+  stage.start(node);
+}
+
+// Requires the key "k" with a TTL of 60 s, written at most 20 s ago.
+void expect_whole_lifetime(Stage& stage, std::initializer_list<NodeIndex> nodes) {
+  for (const std::int64_t exists : {1, 0}) {
+    stage.run(35 * second);
+    for (const NodeIndex node : nodes) {
+      stage.expect_redis(node, "EXISTS k", wire::Result(exists));
+    }
+  }
+}
+
+// The clock of n0 is set forward while it runs. No running process has heard the one that wrote.
+void set_forward_before_join(Stage& stage, std::int64_t skew_ms) {
+  const NodeIndex n0 = stage.absent_node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n0).skew_ms = skew_ms;
+  stage.start(n0);
+  stage.cluster().clock(n0).skew_ms = 0;
+  stage.run(3 * second);
+  (void)stage.redis(n0, "SET k v PX 60000");
+  stage.run(second);
+  restart_with_skew(stage, n0, 0);
+  stage.start(n1);
+  expect_whole_lifetime(stage, {n0, n1});
+}
+
+void slow_clock_before_join(Stage& stage) { set_forward_before_join(stage, -600'000); }
+// A node that is alone does not believe such a jump.
+void far_jump_before_join(Stage& stage) { set_forward_before_join(stage, -36'000'000); }
+
+// One of two clocks is wrong, and both nodes are down while it is corrected. The other node writes
+// if that clock is ahead. So the deadline is on the earlier of the two clocks in both cases.
+void correct_one_of_two(Stage& stage, std::int64_t skew_ms) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n1).skew_ms = skew_ms;
+  stage.start(n1);
+  stage.run(5 * second);
+  (void)stage.redis(skew_ms < 0 ? n1 : n0, "SET k v PX 60000");
+  stage.run(2 * second);
+  stage.kill(n0);
+  restart_with_skew(stage, n1, 0);
+  stage.start(n0);
+  expect_whole_lifetime(stage, {n0, n1});
+}
+
+void slow_clock_corrected(Stage& stage) { correct_one_of_two(stage, -600'000); }
+void fast_clock_corrected(Stage& stage) { correct_one_of_two(stage, 600'000); }
+
+void forgotten_clock(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n1).skew_ms = -600'000;
+  stage.start(n1);
+  stage.run(5 * second);
+  stage.kill(n1);
+  stage.run(5 * second);
+  stage.forget(n0, n1, Stage::Force::yes);
+  stage.run(second);
+  (void)stage.redis(n0, "SET k v PXAT " + std::to_string(stage.cluster().expiry(n0).ms + 60'000));
+  expect_whole_lifetime(stage, {n0});
+}
+
+// n1 returns with a clock that is 20 s behind, which becomes the time of the cluster.
+void slow_clock_and_horizon(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.run(30 * second);
+  const auto time_in = [&](NodeIndex node, std::string_view line) {
+    const wire::Result id = stage.redis(node, line);
+    const auto* const text = std::get_if<std::string>(&id);
+    return text != nullptr ? std::stoull(*text) : 0;
+  };
+  const std::uint64_t horizon_ms = time_in(n0, "CRDT.HORIZON");
+  restart_with_skew(stage, n1, -20'000);
+  stage.run(2 * second);
+  stage.expect(horizon_ms > 0 && time_in(n1, "XADD s * f v") >= horizon_ms, "R6.2",
+               "a new entry lies below an earlier horizon");
+}
+
 // The last heartbeats that n0 gets before a cut are a second late.
 void late_heartbeat(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -236,6 +323,22 @@ constexpr std::array rows_of_clocks = {
              wrong_clock_on_two_links},
     Scenario{"clock_once_ahead", "a clock that was once ahead wins no later conflicts",
              clock_once_ahead},
+    Scenario{"slow_clock_before_join",
+             "a new member learns of a slow clock whose process has ended", slow_clock_before_join},
+    Scenario{"far_jump_before_join",
+             "a clock counts as slow after a jump that its node does not believe",
+             far_jump_before_join},
+    Scenario{"slow_clock_corrected",
+             "keys live on if a slow clock is corrected while all nodes are down",
+             slow_clock_corrected},
+    Scenario{"fast_clock_corrected",
+             "keys end in time if a fast clock is corrected while all nodes are down",
+             fast_clock_corrected},
+    Scenario{"forgotten_clock", "the clock of a forgotten member is not the cluster's time",
+             forgotten_clock},
+    Scenario{"slow_clock_and_horizon",
+             "a node that starts with a slow clock writes above the horizon",
+             slow_clock_and_horizon},
     Scenario{"late_heartbeat", "a heartbeat that comes late moves no deadline", late_heartbeat},
 };
 

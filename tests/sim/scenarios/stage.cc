@@ -107,8 +107,9 @@ void Stage::flood_memory(NodeIndex node) {
   }
 }
 
-void Stage::forget(NodeIndex by, NodeIndex whom) {
-  const Result result = ask(by, {CommandCode::forget, 0, "", {cluster_.name(whom)}, 0});
+void Stage::forget(NodeIndex by, NodeIndex whom, Force force) {
+  const Result result =
+      ask(by, {CommandCode::forget, 0, "", {cluster_.name(whom)}, force == Force::yes ? 1 : 0});
   expect(result == Result(wire::Ok{}), "R8.2",
          cluster_.name(by) + " does not forget " + cluster_.name(whom) + ": " + describe(result));
   cluster_.judge().forgotten(whom);

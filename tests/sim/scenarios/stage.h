@@ -49,7 +49,8 @@ class Stage {
   void fill(NodeIndex node, std::size_t entries);  // makes `entries` writes
   void checkpoint(NodeIndex node);                 // runs a whole checkpoint
   void flood_memory(NodeIndex node);  // writes 100 KB of other keys, which evict the clean cells
-  void forget(NodeIndex by, NodeIndex whom);
+  enum class Force : std::uint8_t { no, yes };
+  void forget(NodeIndex by, NodeIndex whom, Force force = Force::no);
   void salvage(NodeIndex from, NodeIndex to);  // all writes that only `from` has
 
   // -- checks: the scenario fails if one does --
