@@ -1,4 +1,4 @@
-// The request with which a mirror or a backup has a node look for lost rows
+// The request with which `kvctl` has a node look for lost rows
 // (docs/internals/client-protocol.md, "Verification").
 #pragma once
 

@@ -161,21 +161,48 @@ def scenario_no_load_at_corrupt_node(lab):
     check_equal(a.ok("get", "victim"), "100", "the counter")
 
 
-def scenario_restore_finds_lost_counter(lab):
-    """a restore is the first to miss a counter, and does not double it at the other member"""
+def lose_counter(lab, save):
+    """Returns two members, of which only the first runs and has lost a counter, and the file that `save` has written before."""
     a, b = lab.cluster("a", "b")
-    backup = str(lab.path / "good.backup")
+    file = str(lab.path / f"good.{'backup' if save == 'backup' else 'ndjson'}")
     a.ok("redis", "HSET", "hash", *(word for i in range(3000) for word in (f"field{i}", "1")))
     a.ok("redis", "HINCRBY", "hash", "victim", "100")
     a.wait_converged()
-    a.ok("backup", backup)
+    a.ok(save, file)
     b.stop()  # so that no repair comes first
     restart_without_row(a, b"victim")
     eventually(a.is_ready, "the start does not find the loss")
-    check_contains(a.fails(7, "restore", backup), "a has found corrupt data", "the refusal")
+    return a, b, file
+
+
+def check_counter(*nodes):
+    nodes[0].wait_converged()
+    check_equal([node.ok("redis", "HGET", "hash", "victim") for node in nodes], ["100"] * len(nodes), "the counter")
+
+
+def scenario_restore_finds_lost_counter(lab):
+    """a restore by a user with few permissions is the first to miss a counter, and does not double it at the other member"""
+    a, b, backup = lose_counter(lab, "backup")
+    a.ok("redis", "ACL", "SETUSER", "restorer", "on", ">secret", "~*", "+restore", "+scan")
+    (lab.path / "password").write_text("secret\n")
+    login = "--user", "restorer", "--password-file", str(lab.path / "password")
+    check_contains(a.fails(7, *login, "restore", backup, "--keys", "*"), "a has found corrupt data", "the refusal")
     b.start()
     eventually(a.is_ready, "a has repaired itself")
-    check_equal([node.ok("redis", "HGET", "hash", "victim") for node in (a, b)], ["100"] * 2, "the counter")
+    check_counter(a, b)
+
+
+def scenario_import_finds_lost_counter(lab):
+    """an import is the first to miss a counter and fails, and its advice gives the right value"""
+    a, b, lines = lose_counter(lab, "export")
+    done = a.kvctl("import", lines)
+    check_contains(done.stderr, "a has found corrupt data", "the error")
+    check_equal(done.returncode, 7, "the exit code")
+    b.start()
+    eventually(a.is_ready, "a has repaired itself")
+    a.wait_converged()
+    a.ok("import", lines)
+    check_counter(a, b)
 
 
 def scenario_write_keeps_evidence_of_loss(lab):

@@ -14,6 +14,7 @@
 #include "client/kvctl/backup/pruning.h"
 #include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/json.h"
+#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/base/shards.h"
 #include "client/kvctl/base/terminal.h"
 #include "common/try.h"
@@ -64,7 +65,9 @@ std::expected<SourceNode, cli::Failure> checked_node(cli::Session session, const
   }
   // A backup of records counts keys and items as it reads them. A copy of files decodes nothing.
   const bool needs_check = order.content == Content::files && displaces_backup(order);
-  const auto checked = needs_check ? await_node_check(session, command) : Result<void>();
+  const auto checked = needs_check
+                           ? cli::await_first_check(session, command, backup_call_options(session))
+                           : Result<void>();
   auto facts = ask_facts(node);
   if (facts && facts->is_corrupt && displaces_backup(order)) {
     return std::unexpected(corrupt_node(session, command));

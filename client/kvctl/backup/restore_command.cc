@@ -23,8 +23,8 @@
 #include "client/kvctl/backup/record_loader.h"
 #include "client/kvctl/backup/restore_report.h"
 #include "client/kvctl/backup/restore_source.h"
-#include "client/kvctl/backup/snapshot_copy.h"
 #include "client/kvctl/base/load_check.h"
+#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/base/shards.h"
 #include "common/try.h"
 #include "wire/restore.h"
@@ -118,7 +118,7 @@ class RestoreRun {
   std::optional<cli::Failure> check_cluster(const ClusterData::HasKeys& has_keys,
                                             const ClusterData::FindChange& find_change) {
     // The item that somebody misses may be a row that only this node has lost.
-    const auto checked = await_node_check(session_, "restore");
+    const auto checked = cli::await_first_check(session_, "restore");
     const auto facts = ask_facts(loader_.node());
     if (facts && facts->is_corrupt) {
       return cli::corrupt_target("restore", facts->name);

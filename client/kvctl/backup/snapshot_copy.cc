@@ -8,8 +8,6 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/backup/new_backup.h"
-#include "client/kvctl/base/output.h"
-#include "client/kvctl/base/self_check.h"
 #include "client/kvctl/base/terminal.h"
 #include "client/kvctl/os/pace.h"
 #include "common/try.h"
@@ -305,15 +303,6 @@ CallOptions backup_call_options(const cli::Session& session) {
 NodeQueries backup_queries(cli::Session& session) {
   return {session, session.client(), "backup", "up to 5 minutes, or as long as --timeout says",
           backup_call_options(session)};
-}
-
-Result<void> await_node_check(cli::Session& session, std::string_view command) {
-  const auto explain = [&] {
-    cli::print_note(session.globals(), command,
-                    "waiting for the node to check its data; it does that once after each start");
-  };
-  return cli::await_self_check(session.client(),
-                               {.call = backup_call_options(session), .on_late = explain});
 }
 
 std::expected<Index, cli::Failure> finish_backup(cli::Session& session, const NodeFacts& before,

@@ -37,8 +37,6 @@ class KnownBlocks {
 // The queries of a backup wait long, because the first page waits for a checkpoint.
 [[nodiscard]] CallOptions backup_call_options(const cli::Session& session);
 [[nodiscard]] NodeQueries backup_queries(cli::Session& session);
-// Waits until the node has looked for lost rows, and tells the user if that takes long.
-[[nodiscard]] Result<void> await_node_check(cli::Session& session, std::string_view command);
 
 struct CopyOptions {
   NodeFacts node;

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "client/kvctl/base/node_answers.h"
+#include "client/kvctl/base/self_check.h"
 
 namespace starling::cli {
 namespace {
@@ -17,9 +18,15 @@ using std::chrono::system_clock;
 
 constexpr std::chrono::days recent(7);  // as long as a node keeps the resume point of --follow
 
-// Uses a new connection, because the node may have restarted since the last call.
-Result<StatusView> current_overview(const Globals& globals) {
-  return ask_overview(Session(globals).client());
+// A node that has lost a row may not know it yet. This uses a new connection, because the node may
+// have restarted during the load.
+Result<StatusView> overview_after_check(const Globals& globals, std::string_view command) {
+  Session session(globals);
+  const auto checked = await_first_check(session, command);
+  if (!checked && checked.error().code != ErrorCode::storage) {
+    return std::unexpected(checked.error());
+  }
+  return ask_overview(session.client());
 }
 
 Failure late_corruption(std::string_view command, std::string_view node, std::string_view retry) {
@@ -60,7 +67,8 @@ Failure corrupt_target(std::string_view command, std::string_view node) {
 }
 
 std::optional<Failure> LoadCheck::watch(const Session& shard) {
-  shards_.push_back({shard.globals(), current_overview(shard.globals())});
+  Session session(shard.globals());
+  shards_.push_back({shard.globals(), ask_overview(session.client())});
   const Result<StatusView>& node = shards_.back().before;
   if (!node) {
     return std::nullopt;
@@ -68,6 +76,7 @@ std::optional<Failure> LoadCheck::watch(const Session& shard) {
   if (node->is_corrupt) {
     return corrupt_target(options_.command, node->name);
   }
+  begin_first_check(session.client());  // it runs beside the load
   const std::time_t found = node->corrupt_at_ms / 1000;
   if (options_.may_resume && found > system_clock::to_time_t(system_clock::now() - recent)) {
     warn(shard.globals(),
@@ -81,7 +90,7 @@ std::optional<Failure> LoadCheck::watch(const Session& shard) {
 std::optional<Failure> LoadCheck::finish() const {
   std::int64_t evicted = 0;
   for (const auto& [globals, before] : shards_) {
-    const auto now = current_overview(globals);
+    const auto now = overview_after_check(globals, options_.command);
     const bool is_same_node = now && before && now->node == before->node;
     if (now && (now->is_corrupt || (is_same_node && now->corrupt_at_ms > before->corrupt_at_ms))) {
       return late_corruption(options_.command, now->name, options_.retry);

@@ -31,7 +31,8 @@ class LoadCheck {
   // An interrupted run makes no check, so a load that may resume warns of a recent repair.
   [[nodiscard]] std::optional<Failure> watch(const Session& shard);
 
-  // Call it after the last write. It warns of what it cannot rule out.
+  // Call it after the last write. It waits for the check that a node makes once after each start,
+  // and warns of what it cannot rule out.
   [[nodiscard]] std::optional<Failure> finish() const;
 
  private:

@@ -10,13 +10,20 @@
 #include "wire/self_check.h"
 
 namespace starling::cli {
+namespace {
+
+Command self_check_command(bool repeats) {
+  return {.code = CommandCode::verify,
+          .args = {std::string(wire::self_check_argument)},
+          .number = repeats ? 1 : 0};
+}
+
+}  // namespace
 
 Result<void> await_self_check(Client& node, SelfCheckOptions options) {
   using namespace std::chrono_literals;
   using Clock = std::chrono::steady_clock;
-  Command check{.code = CommandCode::verify,
-                .args = {std::string(wire::self_check_argument)},
-                .number = options.repeats ? 1 : 0};
+  Command check = self_check_command(options.repeats);
   const auto late = Clock::now() + 4s;
   for (auto pause = 1ms;; pause = std::min(2 * pause, 200ms)) {
     const auto has_passed = node.call<std::int64_t>(check, options.call);
@@ -35,6 +42,17 @@ Result<void> await_self_check(Client& node, SelfCheckOptions options) {
     check.number = 0;
     std::this_thread::sleep_for(pause);
   }
+}
+
+void begin_first_check(Client& node) { (void)node.call<std::int64_t>(self_check_command(false)); }
+
+Result<void> await_first_check(Session& session, std::string_view command,
+                               const CallOptions& call) {
+  const auto explain = [&] {
+    print_note(session.globals(), command,
+               "waiting for the node to check its data; it does that once after each start");
+  };
+  return await_self_check(session.client(), {.call = call, .on_late = explain});
 }
 
 }  // namespace starling::cli

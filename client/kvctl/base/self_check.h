@@ -1,9 +1,12 @@
-// Has a node look for lost rows, before a copy of its data replaces a good one.
+// Has a node look for lost rows, which a copy from it or a load into it would not notice.
 #pragma once
 
 #include <functional>
+#include <string_view>
 
 #include <starling/client.h>
+
+#include "client/kvctl/base/command.h"
 
 namespace starling::cli {
 
@@ -15,5 +18,10 @@ struct SelfCheckOptions {
 
 // Waits until the state of the node has passed. A node before 0.4.0 has no such check, and passes.
 [[nodiscard]] Result<void> await_self_check(Client& node, SelfCheckOptions options = {});
+
+// These two are about the one check after a start. The second tells the user if it takes long.
+void begin_first_check(Client& node);
+[[nodiscard]] Result<void> await_first_check(Session& session, std::string_view command,
+                                             const CallOptions& call = {});
 
 }  // namespace starling::cli

@@ -1,4 +1,5 @@
-// Reads the whole state for a mirror or a backup of files, which would not notice a lost row.
+// Reads the whole state for clients that would not notice a lost row, such as a mirror or an
+// import.
 #pragma once
 
 #include <cstdint>

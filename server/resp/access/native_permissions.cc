@@ -60,7 +60,7 @@ std::optional<NativeRefusal> refusal_of_users(const User& user, const wire::Comm
 }
 
 // The permissions for a backup will do, or `CRDT.CHANGES` with any prefix.
-std::optional<NativeRefusal> refusal_of_self_check(const User& user) {
+std::optional<NativeRefusal> refusal_of_repeated_check(const User& user) {
   wire::Request backup;
   backup.commands.emplace_back().code = CommandCode::backup;
   if (!native_refusal(user, backup)) {
@@ -103,8 +103,8 @@ std::optional<NativeRefusal> native_refusal(const User& user, const wire::Reques
     if (wire::is_overview(command)) {
       continue;
     }
-    if (wire::is_self_check(command)) {
-      if (auto refused = refusal_of_self_check(user)) {
+    if (wire::is_self_check(command)) {  // every user may ask for the first one after a start
+      if (auto refused = command.number != 0 ? refusal_of_repeated_check(user) : std::nullopt) {
         return refused;
       }
       continue;
