@@ -473,6 +473,9 @@ std::uint32_t Replica::feature_level(std::uint64_t node) const {
 std::uint64_t Replica::round_trip_us() const { return impl_->round_trip_us(); }
 bool Replica::is_alone() const { return impl_->is_alone(); }
 std::uint64_t Replica::horizon_ms(Now now) { return impl_->horizon_ms(now); }
+std::uint64_t Replica::cluster_time_ms(Now now) const {
+  return impl_->group().deadline_clocks().stamp_ms(now);
+}
 std::uint64_t Replica::node() const { return impl_->node(); }
 const VersionVector& Replica::applied() const { return impl_->group().applied(); }
 bool Replica::has_joined() const { return impl_->has_joined(); }

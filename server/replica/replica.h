@@ -257,6 +257,8 @@ class Replica {
   // A lower bound, in Unix ms, of the timestamps of all entries that this node has not seen yet. 0
   // if a member was never heard.
   [[nodiscard]] std::uint64_t horizon_ms(Now now);
+  // The wall clock of this node, or that of the cluster if the two are far apart (R6.2).
+  [[nodiscard]] std::uint64_t cluster_time_ms(Now now) const;
   [[nodiscard]] std::string node_name(std::uint64_t node);
   [[nodiscard]] std::uint64_t node() const;
   // V, which is also the session token.

@@ -9,7 +9,7 @@ import socket
 import threading
 import time
 
-from expiry_scenarios import clock_off
+from expiry_scenarios import HOUR, clock_off, three_nodes
 from feeds import Service, addresses, run_all
 from harness import check, check_contains, check_equal, check_in_time, eventually, freeze
 from relay import SlowLink, relay
@@ -210,6 +210,17 @@ def scenario_hour_of_clock_skew(lab):
             eventually(lambda: all(400 < ttl <= 602 for ttl in ttls(copy, prefix + name)), f"the TTLs of {prefix}{name}")
         eventually(lambda: bytes_within(link, 3) < 2000, "the link gets quiet")
         check_contains(mirror.notes(), "the clock of the hub is 3", "the note")
+
+
+def scenario_hub_node_with_wrong_clock(lab):
+    """keys keep their TTLs in both directions if only the mirror's node of the hub has a wrong clock"""
+    *_, wrong = three_nodes(lab, -HOUR)
+    edge = lab.node("edge")
+    ask(wrong, "SET", "catalog:s", "1", "EX", "1800")
+    ask(edge, "SET", "shop:s", "1", "EX", "1800")
+    edge.ok("mirror", "--hub", wrong.doors["client"], *BOTH, "--once")
+    ttls = [ask(node, "TTL", key) for node in (edge, wrong) for key in ("catalog:s", "shop:s")]
+    check(all(1500 < ttl <= 1802 for ttl in ttls), f"the TTLs are {ttls}")
 
 
 def scenario_copy_that_undoes_its_repairs(lab):

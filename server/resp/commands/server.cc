@@ -12,9 +12,10 @@
 namespace starling::resp {
 namespace {
 
+// Clients compute the argument of PEXPIREAT from it, so both are on the same clock.
 void time(Call& call) {
-  // The node's clock counts milliseconds, like its deadlines.
-  const std::uint64_t ms = call.server.backend().now().unix_ms;
+  Backend& backend = call.server.backend();
+  const std::uint64_t ms = backend.replica().cluster_time_ms(backend.now());
   call.reply.array(2);
   call.reply.bulk(std::to_string(ms / 1000));
   call.reply.bulk(std::to_string(ms % 1000 * 1000));
