@@ -147,7 +147,7 @@ Effects Replica::Impl::end_tick(Now now) {
   if (auto rules = replicator_.features().take_new_rules()) {
     group_->set_feature_rules(std::move(*rules));
   }
-  collect_facts(effects, now);
+  collect_facts(effects);
   pending_.move_to(effects);
   traced_writes_.end_tick(effects, now);
   thaw(now);
@@ -224,7 +224,7 @@ void Replica::Impl::transfer_state(Effects& effects, Now now) {
 }
 
 // Writes the facts that have changed in this tick.
-void Replica::Impl::collect_facts(Effects& effects, Now now) {
+void Replica::Impl::collect_facts(Effects& effects) {
   DiskFormat& format = group_->disk_format();
   if (group_->has_format_2()) {
     format.note_data(group_->strong().settings() != nullptr ? strong_format : format_2);
@@ -254,7 +254,7 @@ void Replica::Impl::collect_facts(Effects& effects, Now now) {
   }
   if (DeadlineClocks& clocks = group_->deadline_clocks(); clocks.changed()) {
     effects.facts.push_back({std::string(fact_clocks), clocks.encode()});
-    effects.facts.push_back({std::string(fact_slow_clocks), clocks.slow().encode(now.unix_ms)});
+    effects.facts.push_back({std::string(fact_slow_clocks), clocks.slow().encode()});
   }
   if (const auto ended = group_->take_ended(); transfer_.ends_changed() || !ended.empty()) {
     for (const auto& [seal, before] : ended) {

@@ -200,7 +200,7 @@ class Replica::Impl {
   void transfer_state(Effects& effects, Now now);
   void thaw(Now now);
   void backfill();
-  void collect_facts(Effects& effects, Now now);
+  void collect_facts(Effects& effects);
 
   // -- status; each `note_` adds reasons to the view --
   [[nodiscard]] View figures(Now now) const;

@@ -106,7 +106,7 @@ bool outlives(Hlc written, std::uint64_t writer, const DottedCell& deadline, std
 void DeadlineClocks::recover(std::string_view bytes, Now now, std::string_view slow_bytes) {
   anchor_unix_us_ = wall_us(now);
   anchor_monotonic_us_ = now.monotonic_us;
-  slow_.recover(slow_bytes, now.unix_ms);
+  slow_.recover(slow_bytes);
   stored_ = decode(bytes);
   for (const auto& [process, ahead_ms] : stored_) {
     known_[process] = {ahead_ms, Source::remembered};
@@ -195,10 +195,10 @@ bool DeadlineClocks::has_learned(const Origin& process) const {
   return process == self_ || (known != known_.end() && known->second.source != Source::remembered);
 }
 
-// Of two wall clocks that differ, the own one may be the right one. Then the other is slow,
-// although the cluster uses it.
+// Of two wall clocks that differ, the later one may be right. Then the other is slow, although the
+// cluster uses it.
 void DeadlineClocks::note_slow_clocks() {
-  const std::int64_t wall_ms = wall_ahead_ms_ + (mutant("slow_clock_of_two") ? 0 : own_lead_ms_);
+  const std::int64_t wall_ms = wall_ahead_ms_ + (mutant("slow_clock_of_two") ? 0 : doubt_ms_);
   const auto note = [&](const Origin& process, std::int64_t ahead_ms) {
     if (has_learned(process) && slow_.note_measured(process, wall_ms - ahead_ms)) {
       note_slow_change();
@@ -241,14 +241,13 @@ std::vector<wire::ProcessClock> DeadlineClocks::to_send(Now now) const {
   return clocks;
 }
 
-void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms,
-                           std::int64_t own_lead_ms) {
+void DeadlineClocks::agree(std::int64_t ahead_ms, std::int64_t spread_ms, std::int64_t doubt_ms) {
   constexpr std::int64_t far_ms = 1000;
   const bool did_agree = all_agree();
   wall_clocks_differ_ = spread_ms >= far_ms;
   revision_ += did_agree && wall_clocks_differ_ ? 1 : 0;
   wall_ahead_ms_ = ahead_ms;
-  own_lead_ms_ = own_lead_ms;
+  doubt_ms_ = doubt_ms;
   publish();
 }
 
@@ -259,8 +258,9 @@ void DeadlineClocks::set_strong_clock(std::int64_t ahead_ms) {
 
 // A remembered offset may be outdated: the wall clock was set while this node was down, or the
 // directory was copied to another machine. So the smallest of the possible offsets counts, which
-// gives the latest deadline: the remembered one, that of a slow clock, and that of the wall clock
-// of the cluster as soon as this node has heard any other process.
+// gives the latest deadline. Besides the remembered one, these are that of a slow clock, and that
+// of the wall clock of the cluster. A node that is alone has only its own wall clock, which may
+// have been set back since the start.
 template <typename Use>
 void DeadlineClocks::for_each_offset(const Use& use) const {
   const bool alone = std::ranges::none_of(
@@ -269,10 +269,9 @@ void DeadlineClocks::for_each_offset(const Use& use) const {
   for (const auto& [process, known] : known_) {
     std::int64_t ahead_ms = known.ahead_ms;
     if (known.source == Source::remembered) {
+      ahead_ms = std::min(ahead_ms, wall_ahead_ms_ + (alone ? ahead_ms : 0));
       if (const auto behind = slow.find(process); behind != slow.end()) {
         ahead_ms = std::min(ahead_ms, wall_ahead_ms_ - behind->second);
-      } else if (!alone) {
-        ahead_ms = std::min(ahead_ms, wall_ahead_ms_);
       }
     }
     use(process, rounded(ahead_ms));
@@ -327,7 +326,13 @@ void DeadlineClocks::note_stored(Now now) {
   };
   note(self_, ours_ms);
   for (const auto& [process, known] : known_) {
-    note(process, known.ahead_ms + ours_ms);
+    // If the wall clock is set, it may have been wrong since before or only since this start. So a
+    // remembered offset changes only towards later deadlines, and such steps do not add up.
+    const bool is_uncertain =
+        known.source == Source::remembered && !mutant("fast_boot_is_remembered");
+    note(process, is_uncertain ? std::min(known.ahead_ms,
+                                          std::max<std::int64_t>(known.ahead_ms, 0) + ours_ms)
+                               : known.ahead_ms + ours_ms);
   }
   while (stored_.size() > max_remembered) {
     const auto first = stored_.begin();

@@ -105,9 +105,10 @@ class DeadlineClocks {
   // outdated.
   [[nodiscard]] std::vector<wire::ProcessClock> to_send(Now now) const;
   // Sets the wall clock of the cluster, as its difference to `now_ms`. `spread_ms`: the greatest
-  // difference between two wall clocks that this node sees. `own_lead_ms`: how far the own wall
-  // clock is ahead of that of the cluster, unless most wall clocks contradict it.
-  void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0, std::int64_t own_lead_ms = 0);
+  // difference between two wall clocks that this node sees. `doubt_ms`: how far the right time may
+  // be ahead of that of the cluster.
+  void agree(std::int64_t ahead_ms, std::int64_t spread_ms = 0, std::int64_t doubt_ms = 0);
+  [[nodiscard]] std::int64_t wall_ahead_ms() const { return wall_ahead_ms_; }
   // How far the clock of S is ahead of `now_ms`. Unlike the other differences, it is not rounded.
   void set_strong_clock(std::int64_t ahead_ms);
   [[nodiscard]] std::optional<std::int64_t> strong_ahead_ms() const { return strong_ahead_ms_; }
@@ -155,7 +156,7 @@ class DeadlineClocks {
   std::uint64_t anchor_unix_us_ = 0;
   std::uint64_t anchor_monotonic_us_ = 0;
   std::int64_t wall_ahead_ms_ = 0;
-  std::int64_t own_lead_ms_ = 0;
+  std::int64_t doubt_ms_ = 0;
   bool wall_clocks_differ_ = false;
   std::optional<std::int64_t> strong_ahead_ms_;
   std::map<Origin, Known> known_;

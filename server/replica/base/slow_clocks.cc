@@ -4,8 +4,6 @@
 #include <cstdlib>
 
 #include "crdt/entry.h"
-#include "crdt/hybrid_clock.h"
-#include "crdt/mutants.h"
 #include "crdt/varint.h"
 
 namespace starling::replica {
@@ -16,20 +14,18 @@ constexpr std::uint64_t max_behind_ms = std::uint64_t{1} << 48;
 
 }  // namespace
 
-void SlowClocks::recover(std::string_view bytes, std::uint64_t unix_ms) {
+void SlowClocks::recover(std::string_view bytes) {
   ByteReader in(bytes);
-  const bool was_set_back = in.varint() > unix_ms && unix_ms >= first_plausible_ms;
   for (std::uint64_t i = in.count(); i > 0 && in.ok(); --i) {
     (void)note_reported({read_origin(in), in.varint()});
   }
-  if (!in.complete() || (was_set_back && !mutant("fast_clock_slows_others"))) {
+  if (!in.complete()) {
     behind_ms_.clear();
   }
 }
 
-std::string SlowClocks::encode(std::uint64_t unix_ms) const {
+std::string SlowClocks::encode() const {
   std::string out;
-  put_varint(out, unix_ms);
   put_varint(out, behind_ms_.size());
   for (const auto& [process, behind_ms] : to_send()) {
     put_origin(out, process);

@@ -18,10 +18,8 @@ namespace starling::replica {
 // Runs on: main thread.
 class SlowClocks {
  public:
-  // `bytes` is the result of `encode`, or empty. If the wall clock has been set back since then,
-  // the clocks only seemed to be slow, and the list begins empty.
-  void recover(std::string_view bytes, std::uint64_t unix_ms);
-  [[nodiscard]] std::string encode(std::uint64_t unix_ms) const;
+  void recover(std::string_view bytes);  // the result of `encode`, or empty
+  [[nodiscard]] std::string encode() const;
 
   // These two return true if the list has changed. A measurement replaces an earlier value; a
   // report of a peer only increases it.

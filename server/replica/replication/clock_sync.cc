@@ -71,7 +71,8 @@ void ClockSync::update_cluster_time(Now now) {
   }
   if (ahead_ms.empty()) {
     if (!has_heard_a_member()) {  // otherwise the last agreed time continues
-      const std::int64_t agreed_ms = is_credible(own_ms, now) ? own_ms : 0;
+      const std::int64_t believed_ms = std::max<std::int64_t>(clocks.wall_ahead_ms(), 0);
+      const std::int64_t agreed_ms = is_credible(own_ms - believed_ms, now) ? own_ms : believed_ms;
       clocks.agree(agreed_ms, 0, own_ms - agreed_ms);
     }
     return;
@@ -80,8 +81,7 @@ void ClockSync::update_cluster_time(Now now) {
   std::ranges::sort(ahead_ms);
   const std::int64_t lower_median = ahead_ms[(ahead_ms.size() - 1) / 2];
   const std::int64_t upper_median = ahead_ms[ahead_ms.size() / 2];
-  clocks.agree(lower_median, ahead_ms.back() - ahead_ms.front(),
-               std::clamp(own_ms, lower_median, upper_median) - lower_median);
+  clocks.agree(lower_median, ahead_ms.back() - ahead_ms.front(), upper_median - lower_median);
 }
 
 bool ClockSync::has_heard_a_member() const {

@@ -154,6 +154,21 @@ TEST_CASE("a start with a wall clock that was never set makes no earlier process
   CHECK(clocks.slow().behind_ms().contains(next));
 }
 
+TEST_CASE("the errors of slow starts do not add up") {
+  std::string remembered;
+  std::string slow;
+  for (std::uint32_t epoch = 1; epoch <= 4; ++epoch) {
+    DeadlineClocks clocks;
+    clocks.recover(remembered, at(0, -600'000), slow);
+    clocks.begin({1, epoch, 1});
+    clocks.agree(clocks.ahead_ms(at(2).unix_ms, at(2)));
+    clocks.follow(at(2));
+    CHECK(clocks.offsets()->ahead_ms({1, 1, 1}) > -601'000);
+    remembered = clocks.encode();
+    slow = clocks.slow().encode();
+  }
+}
+
 TEST_CASE("the list of slow clocks is bounded, and drops the oldest process") {
   replica::SlowClocks clocks;
   for (std::uint32_t epoch = 0; epoch <= wire::max_process_clocks; ++epoch) {
@@ -161,7 +176,7 @@ TEST_CASE("the list of slow clocks is bounded, and drops the oldest process") {
   }
   CHECK_FALSE(clocks.note_reported({{1, 0, 1}, UINT64_MAX}));
   replica::SlowClocks later;
-  later.recover(clocks.encode(at(0).unix_ms), at(1).unix_ms);
+  later.recover(clocks.encode());
   CHECK(later.behind_ms().size() == wire::max_process_clocks);
   CHECK(later.behind_ms().begin()->first.epoch == 1);
 }

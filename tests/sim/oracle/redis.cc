@@ -65,7 +65,7 @@ class OtherCommand : public OracleCommand {
       if (words_[i] == "PX") {
         deadline = act_.now_ms() + integer(words_[++i]);
       } else if (words_[i] == "PXAT") {
-        deadline = integer(words_[++i]);
+        deadline = integer(words_[++i]) - wall_ahead_ms();
       }
     }
     if ((if_absent && act_.exists()) || (if_present && !act_.exists())) {
@@ -244,9 +244,10 @@ class OtherCommand : public OracleCommand {
     return deadline ? std::max<std::int64_t>(*deadline - from_ms, 0) : std::int64_t{-1};
   }
   Result pttl() { return tell_deadline(act_.now_ms()); }
-  Result pexpiretime() {
+  Result pexpiretime() { return tell_deadline(-wall_ahead_ms()); }
+  [[nodiscard]] std::int64_t wall_ahead_ms() const {
     const auto& clocks = act_.time().clocks;
-    return tell_deadline(clocks == nullptr ? 0 : -clocks->wall_ms());
+    return clocks == nullptr ? 0 : clocks->wall_ms();
   }
 
   // -- databases --

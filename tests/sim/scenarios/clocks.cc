@@ -219,43 +219,97 @@ void expect_whole_lifetime(Stage& stage, std::initializer_list<NodeIndex> nodes)
   }
 }
 
-// The clock of n0 is set forward while it runs. No running process has heard the one that wrote.
-void set_forward_before_join(Stage& stage, std::int64_t skew_ms) {
+// Starts the node with a wrong clock, which NTP then corrects.
+void boot_with_skew(Stage& stage, NodeIndex node, std::int64_t skew_ms) {
+  stage.cluster().clock(node).skew_ms = skew_ms;
+  stage.start(node);
+  stage.cluster().clock(node).skew_ms = 0;
+  stage.run(3 * second);
+}
+
+// When n1 joins, no running process has heard the one that wrote.
+void slow_boots_before_join(Stage& stage, std::int64_t skew_ms) {
   const NodeIndex n0 = stage.absent_node();
   const NodeIndex n1 = stage.absent_node();
-  stage.cluster().clock(n0).skew_ms = skew_ms;
-  stage.start(n0);
-  stage.cluster().clock(n0).skew_ms = 0;
-  stage.run(3 * second);
+  boot_with_skew(stage, n0, skew_ms);
   (void)stage.redis(n0, "SET k v PX 60000");
   stage.run(second);
+  stage.kill(n0);
+  boot_with_skew(stage, n0, skew_ms);
   restart_with_skew(stage, n0, 0);
   stage.start(n1);
   expect_whole_lifetime(stage, {n0, n1});
 }
 
-void slow_clock_before_join(Stage& stage) { set_forward_before_join(stage, -600'000); }
+void slow_clock_before_join(Stage& stage) { slow_boots_before_join(stage, -600'000); }
 // A node that is alone does not believe such a jump.
-void far_jump_before_join(Stage& stage) { set_forward_before_join(stage, -36'000'000); }
+void far_jump_before_join(Stage& stage) { slow_boots_before_join(stage, -36'000'000); }
 
-// One of two clocks is wrong, and both nodes are down while it is corrected. The other node writes
-// if that clock is ahead. So the deadline is on the earlier of the two clocks in both cases.
-void correct_one_of_two(Stage& stage, std::int64_t skew_ms) {
+// The process that wrote has ended before n1 boots with a fast clock. Later n1 starts alone.
+void fast_boot(Stage& stage) {
   const NodeIndex n0 = stage.node();
-  const NodeIndex n1 = stage.absent_node();
-  stage.cluster().clock(n1).skew_ms = skew_ms;
-  stage.start(n1);
-  stage.run(5 * second);
-  (void)stage.redis(skew_ms < 0 ? n1 : n0, "SET k v PX 60000");
-  stage.run(2 * second);
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  (void)stage.redis(n1, "SET k v PX 60000");
+  stage.settle();
+  stage.kill(n1);
+  restart_with_skew(stage, n0, 0);
+  boot_with_skew(stage, n1, 600'000);
   stage.kill(n0);
   restart_with_skew(stage, n1, 0);
+  stage.run(second);
+  stage.expect_redis(n1, "EXISTS k", wire::Result(std::int64_t{1}));
   stage.start(n0);
   expect_whole_lifetime(stage, {n0, n1});
 }
 
-void slow_clock_corrected(Stage& stage) { correct_one_of_two(stage, -600'000); }
-void fast_clock_corrected(Stage& stage) { correct_one_of_two(stage, 600'000); }
+// n0 has booted ten hours behind, and n1 has confirmed its correction.
+void confirmed_jump(Stage& stage) {
+  const NodeIndex n0 = stage.absent_node();
+  const NodeIndex n1 = stage.absent_node();
+  boot_with_skew(stage, n0, -36'000'000);
+  stage.start(n1);
+  stage.run(5 * second);
+  const std::int64_t now_ms = stage.cluster().expiry(n1).ms;
+  stage.kill(n1);
+  stage.run(5 * second);
+  stage.forget(n0, n1, Stage::Force::yes);
+  stage.run(second);
+  (void)stage.redis(n0, "SET k v PXAT " + std::to_string(now_ms + 60'000));
+  expect_whole_lifetime(stage, {n0});
+}
+
+// The earlier of two clocks is wrong, and is corrected while both nodes are down.
+void slow_clock_corrected(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n1).skew_ms = -600'000;
+  stage.start(n1);
+  stage.run(5 * second);
+  (void)stage.redis(n1, "SET k v PX 60000");
+  stage.run(2 * second);
+  stage.kill(n0);
+  restart_with_skew(stage, n1, 0);
+  stage.run(second);
+  stage.expect_redis(n1, "EXISTS k", wire::Result(std::int64_t{1}));
+  stage.start(n0);
+  expect_whole_lifetime(stage, {n0, n1});
+}
+
+// The earlier of two clocks is right, and counts as slow only until the other is corrected.
+void fast_clock_corrected(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n1).skew_ms = 600'000;
+  stage.start(n1);
+  stage.run(5 * second);
+  (void)stage.redis(n0, "SET k v PX 60000");
+  restart_with_skew(stage, n1, 0);
+  stage.run(5 * second);
+  restart_with_skew(stage, n0, 0);
+  restart_with_skew(stage, n1, 0);
+  expect_whole_lifetime(stage, {n0, n1});
+}
 
 void forgotten_clock(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -331,9 +385,12 @@ constexpr std::array rows_of_clocks = {
     Scenario{"slow_clock_corrected",
              "keys live on if a slow clock is corrected while all nodes are down",
              slow_clock_corrected},
-    Scenario{"fast_clock_corrected",
-             "keys end in time if a fast clock is corrected while all nodes are down",
+    Scenario{"fast_clock_corrected", "keys end in time after a fast clock was corrected",
              fast_clock_corrected},
+    Scenario{"fast_boot", "a boot with a fast clock ends no key early at a later start", fast_boot},
+    Scenario{"confirmed_jump",
+             "a jump that a member has confirmed holds when that member is forgotten",
+             confirmed_jump},
     Scenario{"forgotten_clock", "the clock of a forgotten member is not the cluster's time",
              forgotten_clock},
     Scenario{"slow_clock_and_horizon",
