@@ -412,7 +412,7 @@ def scenario_no_overview_at_start_of_import(lab):
 
     with relay(node.doors["client"], drop_overviews) as address:
         done = run_kvctl("-n", address, "--timeout", "1s", "import", lines)
-    check_contains(done.stderr, f"the node at {address} did not answer", "the warning")
+    check_contains(done.stderr, f"could not check the node at {address}", "the warning")
     check_equal((done.returncode, node.ok("get", "marker")), (0, "1"), "the exit code, and the key")
 
 

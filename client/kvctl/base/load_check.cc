@@ -18,17 +18,6 @@ using std::chrono::system_clock;
 
 constexpr std::chrono::days recent(7);  // as long as a node keeps the resume point of --follow
 
-// A node that has lost a row may not know it yet. This uses a new connection, because the node may
-// have restarted during the load.
-Result<StatusView> overview_after_check(const Globals& globals, std::string_view command) {
-  Session session(globals);
-  const auto checked = await_first_check(session, command);
-  if (!checked && checked.error().code != ErrorCode::storage) {
-    return std::unexpected(checked.error());
-  }
-  return ask_overview(session.client());
-}
-
 Failure late_corruption(std::string_view command, std::string_view node, std::string_view retry) {
   return {.exit = exit_refused,
           .code = "refused",
@@ -90,17 +79,22 @@ std::optional<Failure> LoadCheck::watch(const Session& shard) {
 std::optional<Failure> LoadCheck::finish() const {
   std::int64_t evicted = 0;
   for (const auto& [globals, before] : shards_) {
-    const auto now = overview_after_check(globals, options_.command);
+    Session session(globals);  // a new connection, because the node may have restarted
+    const auto checked = await_first_check(session, options_.command);
+    const auto now = checked || checked.error().code == ErrorCode::storage
+                         ? ask_overview(session.client())
+                         : std::unexpected(checked.error());
     const bool is_same_node = now && before && now->node == before->node;
     if (now && (now->is_corrupt || (is_same_node && now->corrupt_at_ms > before->corrupt_at_ms))) {
       return late_corruption(options_.command, now->name, options_.retry);
     }
-    if (!is_same_node) {
+    if (!is_same_node || !checked) {
       warn(globals,
-           fmt::format("the node {} did not answer. If it has repaired corrupt data{} meanwhile",
-                       before ? before->name : "at " + Session(globals).where(),
+           fmt::format("could not check the node {}. If it has repaired corrupt data{} meanwhile",
+                       before ? before->name : "at " + session.where(),
                        options_.ignores_evictions ? "" : " or evicted keys"));
-    } else if (before->evicted_keys >= 0 && !options_.ignores_evictions) {
+    }
+    if (is_same_node && before->evicted_keys >= 0 && !options_.ignores_evictions) {
       evicted += std::max<std::int64_t>(now->evicted_keys - before->evicted_keys, 0);
       if (now->epoch != before->epoch) {  // each process counts its evictions from 0
         warn(globals,
