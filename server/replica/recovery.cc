@@ -11,16 +11,13 @@
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
 #include "server/raft/raft_engine.h"
+#include "server/replica/base/epoch_time.h"
 #include "server/replica/base/facts.h"
 #include "server/replica/base/splitmix.h"
 #include "server/replica/replication/seals/salvage.h"
 
 namespace starling::replica {
 namespace {
-
-// Epochs grow with the seconds since this instant, so that a directory restored from an old backup
-// does not fall back to an epoch that was already used (R1.2).
-constexpr std::uint64_t epoch_birth_ms = first_plausible_ms;
 
 // Returns an epoch later than that of every known process of this node. On a restored directory, V
 // may have origins that the node wrote after the backup and that peers have sent back. Only a later

@@ -11,6 +11,7 @@
 #include "crdt/hybrid_clock.h"
 #include "crdt/mutants.h"
 #include "crdt/varint.h"
+#include "server/replica/base/epoch_time.h"
 
 namespace starling::replica {
 namespace {
@@ -197,16 +198,23 @@ bool DeadlineClocks::has_learned(const Origin& process) const {
 
 // Of two wall clocks that differ, the later one may be right. Then the other is slow, although the
 // cluster uses it.
+// If this process turns out to be slow, the earlier ones of this node may have had the same error.
+// Those that have started at a later time than this clock shows did not.
 void DeadlineClocks::note_slow_clocks() {
   const std::int64_t wall_ms = wall_ahead_ms_ + (mutant("slow_clock_of_two") ? 0 : doubt_ms_);
-  const auto note = [&](const Origin& process, std::int64_t ahead_ms) {
-    if (has_learned(process) && slow_.note_measured(process, wall_ms - ahead_ms)) {
-      note_slow_change();
-    }
-  };
-  note(self_, 0);
+  bool has_changed = slow_.note_measured(self_, wall_ms);
   for (const auto& [process, known] : known_) {
-    note(process, known.ahead_ms);
+    const std::int64_t shared_error_ms = wall_ahead_ms_ - std::max<std::int64_t>(known.ahead_ms, 0);
+    if (has_learned(process)) {
+      has_changed |= slow_.note_measured(process, wall_ms - known.ahead_ms);
+    } else if (process.node == self_.node && shared_error_ms > 0 &&
+               epoch_start_ms(process.epoch) <= anchor_unix_us_ / 1000 &&
+               !mutant("slow_only_since_start")) {
+      has_changed |= slow_.note_reported({process, static_cast<std::uint64_t>(shared_error_ms)});
+    }
+  }
+  if (has_changed) {
+    note_slow_change();
   }
 }
 

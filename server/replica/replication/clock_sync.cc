@@ -62,10 +62,18 @@ void ClockSync::note_horizon(const Link& link, Hlc hlc, Now now) {
 void ClockSync::update_cluster_time(Now now) {
   DeadlineClocks& clocks = group_.deadline_clocks();
   const std::int64_t own_ms = clocks.ahead_ms(now.unix_ms, now);
+  // Messages that have waited for a frozen node look like those of a slow clock, until a round trip
+  // is known. A node that has just started has no better time.
+  const auto may_be_late = [&](const Link& link) {
+    return link.timing.wall_clock.ahead_ms() < own_ms - max_clock_adoption.count() &&
+           !link.timing.round_trip.min_us() && !heard_clocks_.empty() &&
+           !mutant("late_hello_sets_clock");
+  };
   SmallVector<std::int64_t, 8> ahead_ms;
   for (const auto& [connection, link] : links_) {
     // A peer has one vote, also while it has two links.
-    if (link.greeted && (links_.to(link.node) == &link || mutant("clock_counts_twice"))) {
+    if (link.greeted && (links_.to(link.node) == &link || mutant("clock_counts_twice")) &&
+        !may_be_late(link)) {
       ahead_ms.push_back(link.timing.wall_clock.ahead_ms());
     }
   }

@@ -245,6 +245,20 @@ void slow_clock_before_join(Stage& stage) { slow_boots_before_join(stage, -600'0
 // A node that is alone does not believe such a jump.
 void far_jump_before_join(Stage& stage) { slow_boots_before_join(stage, -36'000'000); }
 
+// The clock of n0 is slow through two starts, and is corrected only during the second.
+void slow_clock_over_restart(Stage& stage) {
+  const NodeIndex n0 = stage.absent_node();
+  const NodeIndex n1 = stage.absent_node();
+  stage.cluster().clock(n0).skew_ms = -600'000;
+  stage.start(n0);
+  (void)stage.redis(n0, "SET k v PX 60000");
+  stage.run(3 * second);
+  stage.kill(n0);
+  boot_with_skew(stage, n0, -600'000);
+  stage.start(n1);
+  expect_whole_lifetime(stage, {n0, n1});
+}
+
 // The process that wrote has ended before n1 boots with a fast clock. Later n1 starts alone.
 void fast_boot(Stage& stage) {
   const NodeIndex n0 = stage.node();
@@ -358,6 +372,23 @@ void late_heartbeat(Stage& stage) {
   stage.heal();
 }
 
+// n1 dials n0 while n0 is frozen, and is gone when n0 reads its Hello.
+void late_hello(Stage& stage) {
+  const NodeIndex n0 = stage.node();
+  const NodeIndex n1 = stage.node();
+  stage.settle();
+  stage.kill(n1);
+  stage.run(second);
+  stage.cluster().pause(n0, 5 * second);
+  stage.start(n1);
+  stage.run(2 * second);
+  stage.kill(n1);
+  stage.run(5 * second);
+  (void)stage.redis(n0, "SET k v PXAT " + std::to_string(stage.cluster().expiry(n0).ms + 300));
+  stage.run(second);
+  stage.expect_redis(n0, "EXISTS k", wire::Result(std::int64_t{0}));
+}
+
 constexpr std::array rows_of_clocks = {
     Scenario{"fast_clock", "one fast clock alone expires nothing", fast_clock},
     Scenario{"clock_behind", "keys live as long as their writer said, though a clock is set",
@@ -387,6 +418,11 @@ constexpr std::array rows_of_clocks = {
              slow_clock_corrected},
     Scenario{"fast_clock_corrected", "keys end in time after a fast clock was corrected",
              fast_clock_corrected},
+    Scenario{"slow_clock_over_restart",
+             "a clock that turns out to be slow was so before the last restart",
+             slow_clock_over_restart},
+    Scenario{"late_hello", "a Hello that comes late does not set the cluster's time back",
+             late_hello},
     Scenario{"fast_boot", "a boot with a fast clock ends no key early at a later start", fast_boot},
     Scenario{"confirmed_jump",
              "a jump that a member has confirmed holds when that member is forgotten",
