@@ -207,8 +207,13 @@ def promised(way):
     return [int(found[1]) if (found := re.match(r" (?:within )(\d+) s ", cell)) else None for cell in row.split("|")[2:4]]
 
 
+def clients_at(node):
+    with contextlib.closing(Connection(node.doors["resp"], 2)) as connection:
+        return connection.ask(b"CLIENT", b"LIST").count(b"\n") - 1
+
+
 def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
-    """Clients write all the time while their node is killed, and later while both others hang. Each must go on within the time
+    """Clients write all the time while their node is killed, and later while their node hangs. Each must go on within the time
     that the page promises, and every node must have all acknowledged lines at the end."""
     commands, remarks = clients_of(lab, programs), []
     after_kill, after_hang = promised(way)
@@ -220,21 +225,23 @@ def lose_nodes(lab, nodes, way, port, hosts, prefix=(), programs=PROGRAMS):
         for client in clients.values():
             client.goes_on()
         # A client leaves for good if the node takes a second to answer.
-        with contextlib.closing(Connection(nodes[0].doors["resp"], 2)) as first:
-            others = first.ask(b"CLIENT", b"LIST").count(b"\n") - 1
-        check_in_time(others >= len(clients), "all clients use the first node")
+        check_in_time(clients_at(nodes[0]) >= len(clients), "all clients use the first node")
         nodes[0].kill()
         pauses = {name: client.pause_until_it_goes_on(after_kill) for name, client in clients.items()}
         remarks.append(f"pauses after a kill: {pauses}")
         nodes[0].start()
         eventually(lambda: count_up(nodes[0]) == 2, "the killed node is back")
         if after_hang:
-            for node in nodes[1:]:  # the clients are at one of these
+            in_use = nodes[1:]
+            if way == "HAProxy":  # it moves the clients back. Until then it would have no other node for them
+                in_use = nodes[:1]
+                eventually(lambda: clients_at(nodes[0]) >= len(clients), "all clients are back at the first node")
+            for node in in_use:
                 freeze(node.process)
             pauses = {name: client.pause_until_it_goes_on(after_hang) for name, client in clients.items()}
             remarks.append(f"pauses after a hang: {pauses}")
     finally:
-        for node in nodes[1:]:
+        for node in nodes:
             node.process.send_signal(signal.SIGCONT)
         for client in clients.values():
             client.close()
