@@ -91,19 +91,23 @@ void clock_joins_another(Stage& stage) {
                "an expired key was not taken away");
 }
 
-// The clocks of n0 and n3 are ahead. Only n1 hears the new process of n2. So the wall clock of the
-// cluster is right at n1, and ahead at n0, which gets the deadline through n1.
+// The clocks of n0 and n3 are ahead. They reach n1, but neither n4 nor the new process of n2. So
+// the wall clock of the cluster is right at n1, and ahead at n0, which gets the deadline through
+// n1.
 void two_wall_clocks(Stage& stage) {
   const NodeIndex n0 = stage.node();
   (void)stage.node();
   const NodeIndex n2 = stage.node();
   const NodeIndex n3 = stage.node();
+  const NodeIndex n4 = stage.node();
   stage.settle();
   stage.kill(n2);
   for (const NodeIndex ahead : {n0, n3}) {
     stage.cluster().clock(ahead).skew_ms = 300'000;
-    stage.cluster().network.block(ahead, n2);
-    stage.cluster().network.block(n2, ahead);
+    for (const NodeIndex hidden : {n2, n4}) {
+      stage.cluster().network.block(ahead, hidden);
+      stage.cluster().network.block(hidden, ahead);
+    }
   }
   stage.run(15 * second);
   stage.start(n2);

@@ -423,13 +423,11 @@ void delete_of_lost_counter(Stage& stage) {
   stage.cluster().leave_data_unjudged();
   const NodeIndex node = stage.node();
   stage.cluster().disk(node).limit_key_rows(0);
-  for (int field = 0; field < 300; ++field) {
-    stage.redis(node, "HSET set " + std::to_string(field) + " v");
-  }
+  stage.redis(node, "HSET set kept v");
   stage.redis(node, "HINCRBY set lost 1");
   stage.checkpoint(node);
   restart_without_row(stage, node, CellKind::hash_totals);
-  stage.redis(node, "DEL set");
+  stage.redis(node, "FLUSHDB");
   stage.checkpoint(node);
   stage.expect(stage.view(node).has_damaged_data, "R7.1", "a delete has hidden a lost row");
 }
