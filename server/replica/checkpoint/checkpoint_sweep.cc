@@ -42,9 +42,9 @@ StoreResult<void> CheckpointSweep::sweep(const ObjectKey& object, const std::str
       return MemTable::Walk::on;
     }
     const CellKind kind = cell.name->kind();
-    stored_totals +=
-        is_totals(kind) && has_twin(kind) && cell.stored && is_visible(cell.name, *cell.stored) ? 1
-                                                                                                : 0;
+    if (is_totals(kind) && has_twin(kind) && cell.stored && is_visible(cell.name, *cell.stored)) {
+      ++stored_totals;
+    }
     const bool needs_index = derived_.anew() && is_deadline(kind);
     if (cell.stored ? cell.change || needs_index || is_empty(*value) ||
                           encode_stored(kind, *value, base_.origins()) != *cell.stored

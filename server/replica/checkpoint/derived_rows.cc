@@ -104,13 +104,17 @@ StoreResult<Counts> DerivedRows::checked(const FrozenObject& frozen, const Count
       frozen.changes.existed == Presence::absent || mutant("write_hides_lost_row")) {
     return in_memory;
   }
-  const auto at_w = stored_counts(base_.snapshot(), frozen.prefix);
-  auto counts = !at_w   ? std::unexpected(at_w.error())
-                : *at_w ? after_changes(frozen, **at_w)
-                        : in_memory;
-  if (counts ? *counts != in_memory : counts.error().code == StoreError::Code::corruption) {
-    damage_.note(frozen.prefix, counts ? StateCheck::missing_items : counts.error().message);
-    return counts.value_or(in_memory);  // a corrupt block must not stop the checkpoint
+  const auto from_disk = [&]() -> StoreResult<Counts> {
+    const auto at_w = TRY(stored_counts(base_.snapshot(), frozen.prefix));
+    return at_w ? after_changes(frozen, *at_w) : in_memory;
+  };
+  auto counts = from_disk();
+  if (!counts && counts.error().code == StoreError::Code::corruption) {
+    damage_.note(frozen.prefix, counts.error().message);
+    return in_memory;  // a corrupt block must not stop the checkpoint
+  }
+  if (counts && *counts != in_memory) {
+    damage_.note(frozen.prefix, StateCheck::missing_items);
   }
   return counts;
 }

@@ -36,8 +36,8 @@ void ClockSync::note_horizon(const Link& link, Hlc hlc, Now now) {
   if (members_.find(link.node) == nullptr) {
     return;
   }
-  // Every horizon so far lies below this time. A new process does not know them, and its wall clock
-  // may be behind.
+  // A new process must write above every horizon that a reader has got, even if its wall clock is
+  // behind. All of them lie below the timestamp in a member's first heartbeat.
   if (!horizons_.contains(link.node) && !mutant("start_below_horizon")) {
     group_.clock().restore(hlc, group_.stamp_ms(now));
   }
