@@ -371,8 +371,8 @@ def scenario_restart_during_load(lab):
 
 
 def scenario_repair_before_resumed_load(lab):
-    """each load that may resume an interrupted one warns of a recent repair, also after a restart of the node"""
-    a, _ = lab.cluster("a", "b")
+    """each load that may resume an interrupted one warns of a recent repair, also after a restart and at another node"""
+    a, b = lab.cluster("a", "b")
     backup, lines = str(lab.path / "good.backup"), str(lab.path / "good.ndjson")
     a.ok("set", "key", "1")
     a.ok("backup", backup)
@@ -384,16 +384,18 @@ def scenario_repair_before_resumed_load(lab):
         resuming = [("restore", backup), ("import", lines, "--session", "s"), (*live, "--journal", str(lab.path / "journal")), follow]
         replacing = [("restore", backup, "--replace"), ("import", lines), live, (*follow, "--fresh")]
 
-        def loads_that_warn():
-            runs = {load: a.kvctl(*load) for load in resuming + replacing}
+        def loads_that_warn(node):
+            runs = {load: node.kvctl(*load) for load in resuming + replacing}
             check_equal([run.stderr for run in runs.values() if run.returncode != 0], [], "the errors")
             return [load for load, run in runs.items() if "warning: the node a found corrupt data at 20" in run.stderr]
 
-        check_equal(loads_that_warn(), [], "the warnings before the repair")
+        check_equal(loads_that_warn(a), [], "the warnings before the repair")
         a.wait_converged()
         repair(a)
         restart(a)
-        check_equal(loads_that_warn(), resuming, "the warnings after it")
+        check_equal(loads_that_warn(a), resuming, "the warnings after it")
+        b.wait_converged()
+        check_equal(loads_that_warn(b), resuming, "the warnings at the other member")
 
 
 def scenario_no_overview_at_start_of_import(lab):

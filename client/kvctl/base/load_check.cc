@@ -18,6 +18,31 @@ using std::chrono::system_clock;
 
 constexpr std::chrono::days recent(7);  // as long as a node keeps the resume point of --follow
 
+bool was_corrupt_recently(const StatusView& node) {
+  return node.corrupt_at_ms / 1000 > system_clock::to_time_t(system_clock::now() - recent);
+}
+
+// Looks at the node, and then at the members that it reaches.
+std::optional<StatusView> find_recently_corrupt(const StatusView& node, Globals globals) {
+  if (was_corrupt_recently(node)) {
+    return node;
+  }
+  globals.timeout = std::chrono::seconds(2);
+  for (const MemberView& member : node.members) {
+    if (member.self || !member.reachable() || member.client.empty()) {
+      continue;
+    }
+    globals.nodes = {member.client};
+    Session session(globals);
+    // The address may lead to another node, if it is valid only on the member's machine.
+    if (const auto peer = ask_overview(session.client());
+        peer && peer->node == member.node && was_corrupt_recently(*peer)) {
+      return *peer;
+    }
+  }
+  return std::nullopt;
+}
+
 Failure late_corruption(std::string_view command, std::string_view node, std::string_view retry) {
   return {.exit = exit_refused,
           .code = "refused",
@@ -66,12 +91,15 @@ std::optional<Failure> LoadCheck::watch(const Session& shard) {
     return corrupt_target(options_.command, node->name);
   }
   begin_first_check(session.client());  // it runs beside the load
-  const std::time_t found = node->corrupt_at_ms / 1000;
-  if (options_.may_resume && found > system_clock::to_time_t(system_clock::now() - recent)) {
+  if (!options_.may_resume) {
+    return std::nullopt;
+  }
+  if (const auto corrupt = find_recently_corrupt(*node, shard.globals())) {
+    const std::time_t found = corrupt->corrupt_at_ms / 1000;
     warn(shard.globals(),
          fmt::format("the node {} found corrupt data at {:%FT%TZ}, which can double "
                      "counters and lists. If this run resumes one from before that",
-                     node->name, fmt::gmtime(found)));
+                     corrupt->name, fmt::gmtime(found)));
   }
   return std::nullopt;
 }

@@ -28,7 +28,8 @@ class LoadCheck {
   explicit LoadCheck(const Options& options) : options_(options) {}
 
   // Call it before the first write to the shard of this direct session. Refuses a corrupt node.
-  // An interrupted run makes no check, so a load that may resume warns of a recent repair.
+  // An interrupted run makes no check, so a load that may resume warns of a recent repair
+  // at any member: that run may have used another node.
   [[nodiscard]] std::optional<Failure> watch(const Session& shard);
 
   // Call it after the last write. It waits for the check that a node makes once after each start,
