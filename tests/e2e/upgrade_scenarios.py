@@ -192,7 +192,7 @@ def scenario_rolling_upgrade_of_edge_and_hub(lab):
     """the mirror goes on from the cursors of the old one, with an old hub and an old edge, and while each is upgraded"""
     hub, edge = new_node(lab, "hub", OLD), new_node(lab, "edge", OLD)
     if subprocess.run([OLD / "kvctl", "help", "mirror"], capture_output=True, timeout=PATIENCE).returncode != 0:
-        return "the older version has no mirror"
+        raise SkipAnywhere("the older version has no mirror")
     once = "-n", edge.doors["client"], "mirror", "--hub", hub.doors["client"], "--down", "catalog:", "--up", "shop:", "--once"
     for turn, (version, upgraded) in enumerate([(OLD, None), (NEW, None), (NEW, edge), (NEW, hub)]):
         if upgraded:
@@ -204,7 +204,6 @@ def scenario_rolling_upgrade_of_edge_and_hub(lab):
         for copy, key in (edge, "catalog:h"), (hub, "shop:h"):
             fields, ttl, keys = run_all(copy, f"HLEN {key}", f"TTL {key}", f"KEYS {key}?")
             check_equal((fields, round(ttl / 1000), keys), (turn + 1, turn + 1, [f"{key}{turn}".encode()]), f"{key} in turn {turn}")
-    return None
 
 
 def has_strong_keys(version):
